@@ -3,6 +3,7 @@
 //! This is the interface for `seedbed-programs`, and it is not stable.
 
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -64,6 +65,16 @@ impl LocalProcess {
         self.0.queue(line);
     }
 
+    /// Closes the program's stdin, after the lines that are queued.
+    pub fn end_input(&mut self) {
+        self.0.end_input();
+    }
+
+    /// Writes a core file of the program's first process, and returns the path of its executable.
+    pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
+        self.0.write_core(path)
+    }
+
     /// Moves the clock to `now` unless the clock is later, and runs the program until all its
     /// threads wait.
     pub fn step(&mut self, now: u64) -> Output {
@@ -107,10 +118,29 @@ impl LocalProcess {
 }
 
 /// The instructions that some processes of one program have executed.
-#[derive(Default)]
 pub struct Coverage(platform::Coverage);
 
+/// A coverage of up to 60,000 stops, which take about a second.
+impl Default for Coverage {
+    fn default() -> Coverage {
+        Coverage::with_stops_max(60_000)
+    }
+}
+
 impl Coverage {
+    /// A coverage that finds no further code after `stops_max` stops. Each new instruction takes a
+    /// stop, and each indirect jump a few.
+    pub fn with_stops_max(stops_max: u32) -> Coverage {
+        let mut coverage = platform::Coverage::default();
+        coverage.stops_max = stops_max;
+        Coverage(coverage)
+    }
+
+    /// Whether the coverage has used up its stops, so that it may lack code.
+    pub fn is_exhausted(&self) -> bool {
+        self.0.is_exhausted()
+    }
+
     /// Ends the warm-up, during which steps add no instruction to the coverage.
     pub fn begin(&mut self) {
         self.0.has_begun = true;

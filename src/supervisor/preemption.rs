@@ -33,6 +33,12 @@ pub enum SiteKind {
     AfterStore,
     /// The instruction makes a system call.
     SystemCall,
+    /// The instruction is an atomic read-modify-write, such as that of a lock.
+    Atomic,
+    /// The instruction follows an atomic read-modify-write, such as that of an unlock.
+    AfterAtomic,
+    /// The instruction follows a system call, such as a write.
+    AfterSystemCall,
 }
 
 /// A request to take the processor from a thread, as an operating system may do at any time.

@@ -1,6 +1,7 @@
 //! The supervisor on platforms where it cannot run.
 
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::Receiver;
 
 use crate::devices::Devices;
@@ -35,6 +36,12 @@ pub(crate) enum Supervisor {}
 impl Supervisor {
     pub fn queue(&mut self, _line: &str) {}
 
+    pub fn end_input(&mut self) {}
+
+    pub fn write_core(&self, _: &Path) -> io::Result<PathBuf> {
+        match *self {}
+    }
+
     pub fn set_clock_offset(&mut self, _offset: i64) {}
 
     pub fn set_cpu_max(&mut self, _: std::time::Duration) {}
@@ -54,9 +61,14 @@ impl Supervisor {
 #[derive(Default)]
 pub(crate) struct Coverage {
     pub has_begun: bool,
+    pub stops_max: u32,
 }
 
 impl Coverage {
+    pub fn is_exhausted(&self) -> bool {
+        self.stops_max == 0
+    }
+
     pub fn sites(&self) -> Vec<Site> {
         Vec::new()
     }

@@ -18,8 +18,6 @@ use super::symbols::Symbols;
 use super::tracee::Tracee;
 use crate::{Site, SiteKind};
 
-/// The number of stops, which take about a second, after which coverage finds no further code.
-const STOPS_MAX: u32 = 60_000;
 /// An indirect jump keeps its breakpoint until it has led to known code `MISSES` times the square
 /// of its number of targets in a row. So a dispatcher keeps it for long, and a linker's stub does
 /// not.
@@ -60,6 +58,8 @@ pub(crate) struct Coverage {
     known: BTreeSet<u64>,
     /// The return addresses of the calls that have been single-stepped.
     return_addresses: BTreeSet<u64>,
+    /// The addresses of the instructions that follow a known system call.
+    after_calls: BTreeSet<u64>,
     /// The instructions whose targets vary, by their addresses.
     jumps: BTreeMap<u64, IndirectJump>,
     /// The wanted breakpoints, in the order in which they became necessary. Each process sets those
@@ -69,6 +69,8 @@ pub(crate) struct Coverage {
     candidates: BTreeMap<u64, Candidate>,
     /// The number of stops that coverage has caused, at breakpoints and after single steps.
     stops: u32,
+    /// The number of stops after which coverage finds no further code.
+    pub stops_max: u32,
 }
 
 /// The state that coverage keeps for one process.
@@ -87,8 +89,12 @@ pub(super) struct Target<'a> {
 }
 
 impl Coverage {
+    pub fn is_exhausted(&self) -> bool {
+        self.stops >= self.stops_max
+    }
+
     fn is_watched(&self, address: u64) -> bool {
-        self.stops < STOPS_MAX
+        !self.is_exhausted()
             && (!self.known.contains(&address)
                 || self.jumps.get(&address).is_some_and(|jump| jump.misses_left > 0))
     }
@@ -121,7 +127,8 @@ impl Coverage {
     pub(super) fn explore(&mut self, target: &mut Target<'_>) -> Result<Option<i32>> {
         let tracee = target.tracee;
         let mut registers = ptrace::getregs(tracee.0)?;
-        let mut follows_store = false;
+        let mut previous =
+            self.after_calls.contains(&registers.rip).then_some(SiteKind::SystemCall);
         loop {
             let address = registers.rip;
             self.stops += 1;
@@ -134,19 +141,26 @@ impl Coverage {
                 target.breakpoints.remove(tracee, address);
                 return Ok(None);
             };
-            let (flow, is_store) = (instruction.flow(), instruction.is_shared_store(&registers));
-            let kind = match flow {
-                Flow::SystemCall { .. } => Some(SiteKind::SystemCall),
-                Flow::Unsteppable { .. } => None,
-                _ if is_store => Some(SiteKind::Store),
-                _ => follows_store.then_some(SiteKind::AfterStore),
+            let flow = instruction.flow();
+            let kind = match (flow, previous) {
+                (Flow::SystemCall { .. }, _) => Some(SiteKind::SystemCall),
+                (Flow::Unsteppable { .. }, _) => None,
+                _ if instruction.is_atomic() => Some(SiteKind::Atomic),
+                _ if instruction.is_shared_store(&registers) => Some(SiteKind::Store),
+                (_, Some(SiteKind::Store)) => Some(SiteKind::AfterStore),
+                (_, Some(SiteKind::Atomic)) => Some(SiteKind::AfterAtomic),
+                (_, Some(SiteKind::SystemCall)) => Some(SiteKind::AfterSystemCall),
+                _ => None,
             };
             if let Some((kind, code)) = kind.zip(target.breakpoints.code(tracee, address)) {
                 self.candidates.insert(address, Candidate { code, position, kind });
             }
-            follows_store = is_store;
+            previous = kind;
             if self.known.insert(address) {
                 target.breakpoints.remove(tracee, address);
+            }
+            if let Flow::SystemCall { next } = flow {
+                self.after_calls.insert(next);
             }
             if let Flow::SystemCall { next } | Flow::Unsteppable { next } = flow {
                 self.watch(target, next);

@@ -57,6 +57,8 @@ pub(super) struct Instruction {
     extends_base: bool,
     /// Whether the instruction has the segment prefix `fs`, which addresses thread-local storage.
     is_thread_local: bool,
+    /// Whether the instruction has the prefix `lock`.
+    is_locked: bool,
 }
 
 fn register(registers: &user_regs_struct, number: u8, is_extended: bool) -> u64 {
@@ -98,6 +100,7 @@ impl Instruction {
             extends_index: extensions & 2 != 0,
             extends_base: extensions & 1 != 0,
             is_thread_local: bytes[..prefixes].contains(&0x64),
+            is_locked: bytes[..prefixes].contains(&0xf0),
         }
     }
 
@@ -163,6 +166,14 @@ impl Instruction {
         let segment = if self.is_thread_local { registers.fs_base } else { 0 };
         let sum = segment.wrapping_add(base).wrapping_add(index << (sib >> 6));
         Some(sum.wrapping_add_signed(self.displacement(after, size)))
+    }
+
+    /// Whether the instruction is an atomic read-modify-write: it has the prefix `lock`, or is an
+    /// `xchg` with memory.
+    pub fn is_atomic(&self) -> bool {
+        let has_memory = self.bytes[self.operands] >> 6 != 3;
+        self.is_locked
+            || matches!((self.map, self.opcode), (Map::Primary, 0x86 | 0x87)) && has_memory
     }
 
     /// Whether the instruction is a common kind of store, to memory that is neither near the top of

@@ -9,6 +9,7 @@ mod abi;
 mod affinity;
 mod breakpoints;
 mod clock;
+mod core_file;
 mod coverage;
 mod instruction;
 mod kernel;
@@ -24,6 +25,7 @@ mod tracee;
 mod watchdog;
 
 use std::io;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -95,6 +97,19 @@ impl Supervisor {
     pub fn queue(&mut self, line: &str) {
         if let Ok(kernel) = &mut self.kernel {
             kernel.queue(line);
+        }
+    }
+
+    pub fn end_input(&mut self) {
+        if let Ok(kernel) = &mut self.kernel {
+            kernel.end_input();
+        }
+    }
+
+    pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
+        match &self.kernel {
+            Ok(kernel) => kernel.write_core(path),
+            Err(failure) => Err(io::Error::other(format!("the program {failure}"))),
         }
     }
 

@@ -67,7 +67,8 @@ fn a_preemption_before_the_store_that_coverage_finds_loses_an_update() {
     let sites = sites_of(&launch);
     assert_eq!(sites, sites_of(&launch));
     let is_in = |site: &Site, name| site.function.as_ref().is_some_and(|it| it.ends_with(name));
-    let stores = sites.iter().filter(|site| site.kind == SiteKind::Store);
+    let stores =
+        sites.iter().filter(|site| matches!(site.kind, SiteKind::Store | SiteKind::Atomic));
     let is_own = |site: &&Site| is_in(site, "::increment") || is_in(site, "atomic::atomic_store");
     let stores = Vec::from_iter(stores.filter(is_own));
     let order = |site: &Site, skips| Preemption::new(Some(site.clone()), skips, 150);

@@ -30,7 +30,10 @@ const RANDOM_DEVICES: [u64; 2] = [makedev(1, 8), makedev(1, 9)];
 
 /// The tracer's ends of a program's stdin, stdout and stderr.
 pub(super) struct Streams {
-    stdin: ChildStdin,
+    /// The pipe of stdin, until it is closed.
+    stdin: Option<ChildStdin>,
+    /// Whether the pipe of stdin is to be closed when it has got all queued input.
+    pub is_input_complete: bool,
     /// The input for which the pipe of stdin has no room yet.
     queued: VecDeque<u8>,
     /// The pipes of stdout and stderr. They stay empty: what is written to them is taken from the
@@ -54,7 +57,8 @@ impl Streams {
             (Stream::Stdout, File::new(stdout.into())?),
             (Stream::Stderr, File::new(stderr.into())?),
         ];
-        Ok(Self { stdin, queued: VecDeque::new(), outputs, capture: Capture::default() })
+        let (queued, capture) = Default::default();
+        Ok(Self { stdin: Some(stdin), is_input_complete: false, queued, outputs, capture })
     }
 
     pub fn queue(&mut self, line: &str) {
@@ -65,10 +69,12 @@ impl Streams {
     /// Writes as much queued input as fits into the pipe of stdin.
     pub fn feed(&mut self) {
         if !self.queued.is_empty()
-            && let Ok(written) = self.stdin.write(self.queued.make_contiguous())
+            && let Some(stdin) = &mut self.stdin
+            && let Ok(written) = stdin.write(self.queued.make_contiguous())
         {
             self.queued.drain(..written);
         }
+        self.stdin.take_if(|_| self.is_input_complete && self.queued.is_empty());
     }
 
     /// The output stream whose pipe is `file`, if it is stdout or stderr.

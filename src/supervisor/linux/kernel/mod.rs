@@ -35,7 +35,7 @@ mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ use super::shared::Shared;
 use super::shim::Shim;
 use super::tracee::Tracee;
 use super::watchdog::SharedState;
-use super::{loader, sys};
+use super::{core_file, loader, sys};
 use crate::devices::Devices;
 use crate::network::Interface;
 use crate::time::Time;
@@ -285,6 +285,17 @@ impl Kernel {
     pub fn queue(&mut self, line: &str) {
         self.streams.queue(line);
         self.has_input = true;
+    }
+
+    pub fn end_input(&mut self) {
+        self.streams.is_input_complete = true;
+        self.has_input = true;
+    }
+
+    /// Writes a core file of the program's first process, and returns the path of its executable.
+    pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
+        let own = self.threads.iter().filter(|(_, thread)| thread.process == self.root);
+        core_file::write(path, &Vec::from_iter(own.map(|(id, thread)| (*id, thread.tracee))))
     }
 
     pub fn queue_signal(&mut self, signal: i32) {
