@@ -54,6 +54,15 @@ fn the_harness_of_real_programs_needs_neither_the_engine_nor_the_command_line() 
 }
 
 #[test]
+fn the_test_of_a_service_gets_neither_the_engine_nor_the_judges() {
+    let tree = ["--package", "seedbed-cluster", "--edges", "build"];
+    let (plain, judged) = (packages(&tree), packages(&[&tree[..], &["--all-features"]].concat()));
+    assert!(!plain.contains("seedbed-judge") && judged.contains("seedbed-judge"));
+    assert!(!judged.contains("seedbed-engine") && !judged.contains("clap"));
+    assert!(plain.len() <= 52, "{plain:?}");
+}
+
+#[test]
 fn the_quickstart_builds_only_its_protocols() {
     let built = packages(&["-p", "quickstart"]);
     let mut added = Vec::from_iter(built.difference(&packages(&["-p", "seedbed"])).cloned());

@@ -218,8 +218,16 @@ fn keep(folder: &Path, output: &str) {
 #[test]
 fn the_readme_describes_the_first_test_correctly() {
     let readme = std::fs::read_to_string(crate::root().join("README.md")).expect("it can be read");
-    let [program] = fenced(&readme, "rust")[..] else { panic!("the README has one test") };
-    let [diff] = fenced(&readme, "diff")[..] else { panic!("the README has one fix") };
+    let [service, program] = fenced(&readme, "rust")[..] else { panic!("it has two tests") };
+    assert!(include_str!("../examples/service/deposits.rs").contains(service));
+    let diff = "\
+-    types!();
++    types!(Disk = bool);
+-        Token(ctx.me == NodeId(0))
++        Token(ctx.me == NodeId(0) && !ctx.disk())
+                     self.0 = false;
++                    ctx.save(true);
+";
     let documented = fenced(&readme, "text")[0];
     let code = program.lines().map(str::trim);
     let lines = code.filter(|line| !line.is_empty() && !line.starts_with("//")).count();

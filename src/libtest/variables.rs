@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::parse::{ENDLESS, parse_duration, parse_open_seeds};
+use seedbed_support::parse::{ENDLESS, parse_duration, parse_open_seeds};
 
 /// The value of a variable, if it is set and not empty.
 ///

@@ -14,8 +14,9 @@
 //! | `cli` | the commands | all |
 //!
 //! The default feature `cli` adds `cli`, and `maelstrom`, whose pages need the package `seedbed`.
-//! Without it, this package depends on neither clap nor the engine. `harness` and `servers` are
-//! public only for other packages of seedbed, and have no stable interface.
+//! Without it, this package depends on neither clap nor the engine, and only the feature `judge`
+//! adds the checkers of histories. `harness` and `servers` are public only for other packages of
+//! seedbed, and have no stable interface.
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 

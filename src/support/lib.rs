@@ -23,6 +23,7 @@ pub mod memory_limit;
 pub mod memory_usage;
 pub mod output;
 pub mod parallel;
+pub mod parse;
 pub mod partition;
 #[doc(hidden)]
 pub mod plural;

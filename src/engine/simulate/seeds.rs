@@ -1,85 +1,16 @@
 //! Runs the seeds of a simulation on several threads, and hands their results over in order.
 
-use std::num::IntErrorKind;
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
+
+#[doc(hidden)]
+pub use seedbed_support::parse::{ENDLESS, parse_open_seeds};
+pub use seedbed_support::parse::{parse_duration, parse_seeds};
 
 use crate::process::parallel::Pool;
 use crate::process::{self, Progress};
 
 use super::SimulateOptions;
-
-/// The end of a range of seeds that only a budget of time limits.
-#[doc(hidden)]
-pub const ENDLESS: u64 = u64::MAX;
-
-/// Parses a range of seeds: `A..B` (exclusive), `A..=B` (inclusive) or a single seed.
-///
-/// # Errors
-/// If the text is malformed, or the range is empty or has more than 1,000,000,000 seeds.
-pub fn parse_seeds(text: &str) -> Result<Range<u64>, String> {
-    let number = |text: &str| match text.parse::<u64>() {
-        Ok(seed) if seed < u64::MAX => Ok(seed),
-        Err(wrong) if *wrong.kind() != IntErrorKind::PosOverflow => {
-            Err(format!("`{text}` is not a seed: write 7, 0..100 or 0..=99"))
-        }
-        _ => Err(format!("{text} is too large: the last seed is {}", u64::MAX - 1)),
-    };
-    let (first, end) = match text.split_once("..") {
-        None => (number(text)?, number(text)? + 1),
-        Some((first, "")) if number(first).is_ok() => {
-            return Err(format!("`{text}` has no end, which only `simulate --for` can do without"));
-        }
-        Some((first, last)) => match last.strip_prefix('=') {
-            Some(last) => (number(first)?, number(last)? + 1),
-            None => (number(first)?, number(last)?),
-        },
-    };
-    if first >= end {
-        return Err(format!("the range {first}..{end} is empty"));
-    }
-    if end - first > 1_000_000_000 {
-        return Err("a range has at most 1,000,000,000 seeds".to_owned());
-    }
-    Ok(first..end)
-}
-
-/// Parses seeds like [`parse_seeds`], and also `A..` for all seeds from `A` on.
-#[doc(hidden)]
-pub fn parse_open_seeds(text: &str) -> Result<Range<u64>, String> {
-    match text.strip_suffix("..").map(parse_seeds) {
-        Some(Ok(first)) if !text.contains("...") && text.matches("..").count() == 1 => {
-            Ok(first.start..ENDLESS)
-        }
-        _ => parse_seeds(text),
-    }
-}
-
-/// Parses a duration with its unit, such as `500ms`, `60s`, `1.5m` or `8h`.
-///
-/// # Errors
-/// If the text has no unit, or the duration is zero or longer than a year.
-pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    const YEAR: f64 = 365.0 * 86_400.0;
-    let text = text.trim();
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let malformed = || format!("`{text}` is not a duration: write 500ms, 60s, 10m or 8h");
-    let number: f64 = number.trim().parse().map_err(|_| malformed())?;
-    let seconds = number
-        * match unit {
-            "" => return Err(format!("`{text}` has no unit: write {text}s, {text}m or {text}h")),
-            "ms" => 0.001,
-            "s" => 1.0,
-            "m" | "min" => 60.0,
-            "h" => 3_600.0,
-            "d" => 86_400.0,
-            _ => return Err(malformed()),
-        };
-    if seconds <= 0.0 || seconds > YEAR {
-        return Err(format!("`{text}` must be more than zero, and at most a year"));
-    }
-    Ok(Duration::from_secs_f64(seconds))
-}
 
 /// Runs `one` for the seeds, and passes the results to `take` in the order of the seeds, without a
 /// gap. It ends early when `take` says so, after Ctrl-C, and when the budget of time is spent; the

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::ArgMatches;
 use seedbed::cli::extension::{Form, warn};
 use seedbed::trace::svg::Scale;
+use seedbed_support::output::FAILURES;
 
 use super::cluster_settings;
 use super::options::{TestOptions, is_given};
@@ -32,6 +33,12 @@ pub trait Kind: Show + Divide {
     /// The files that the commands of the test name, unless they are on seedbed's own command line.
     fn named_files(&self) -> Vec<PathBuf> {
         Vec::new()
+    }
+
+    /// Repeats the run of `trace`, and writes the core file that `--core` asks for with `request`.
+    /// Returns the words of the command that opens that file.
+    fn core(&self, _: &Self::Programs, _: &Trace<Self>, _: &str) -> Result<[PathBuf; 3], String> {
+        Err(format!("`--core` does not apply to the trace of a {}", Self::NOUN))
     }
 
     /// Renders a trace in one of the forms of `seedbed export`. `scale` applies to a space-time
@@ -74,6 +81,15 @@ impl Kind for servers::Test {
 
     fn named_files(&self) -> Vec<PathBuf> {
         self.cluster.named_files()
+    }
+
+    fn core(
+        &self,
+        commands: &servers::Commands,
+        trace: &Trace<Self>,
+        request: &str,
+    ) -> Result<[PathBuf; 3], String> {
+        self.write_core(commands, trace, request, FAILURES.as_ref())
     }
 
     fn export(&self, trace: &Trace<Self>, form: Form, _: Scale) -> Result<String, String> {

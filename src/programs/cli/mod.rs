@@ -17,7 +17,7 @@ use seedbed::cli::extension::Extension;
 
 use crate::harness::text::excerpt;
 use crate::{maelstrom, servers};
-use options::{Permission, TestOptions};
+use options::{Debugging, Permission, TestOptions};
 
 /// The commands of this package, for `seedbed::cli::main_with_extension`.
 pub fn extension() -> Extension {
@@ -32,7 +32,8 @@ fn augment(command: Command) -> Command {
         .about("Simulates real servers, or a program that speaks Maelstrom's protocol")
         .display_order(2);
     command.subcommand(test).mut_subcommands(|built_in| match built_in.get_name() {
-        "replay" | "shrink" => Permission::augment_args(built_in),
+        "replay" => Debugging::augment_args(Permission::augment_args(built_in)),
+        "shrink" => Permission::augment_args(built_in),
         "new" => new::augment(built_in),
         _ => built_in,
     })

@@ -22,7 +22,7 @@ const FILES: [(&str, &str); 3] = [
 pub fn augment(command: Command) -> Command {
     let help = "Creates a cluster file for real servers with a client, instead of a crate";
     let flag = Arg::new(CLUSTER).long(CLUSTER).action(ArgAction::SetTrue).help(help);
-    command.arg(flag.conflicts_with("library"))
+    command.arg(flag.conflicts_with_all(["library", "service"]))
 }
 
 /// Runs the command `new` if it has `--cluster`.

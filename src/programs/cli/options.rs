@@ -209,6 +209,15 @@ impl Permission {
     }
 }
 
+// The options that `replay` has for the trace of a cluster.
+#[derive(clap::Args)]
+pub struct Debugging {
+    /// For the trace of a cluster: writes a core file of this node for `gdb`, at the end of the run
+    /// or at this time
+    #[arg(long, value_name = "NODE[@SECONDS]")]
+    pub core: Option<String>,
+}
+
 #[cfg(test)]
 mod tests {
     use clap::{Args, Command, FromArgMatches, ValueEnum};

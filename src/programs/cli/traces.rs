@@ -10,7 +10,7 @@ use seedbed_support::output::shrunk_path;
 use serde_json::json;
 
 use super::kinds::Kind;
-use super::options::{Permission, is_given};
+use super::options::{Debugging, Permission, is_given};
 use super::{output, parsed, signals};
 use crate::harness::replay::{Replay, run_again};
 use crate::harness::show::{Files, Selection, Text, explanation};
@@ -27,7 +27,7 @@ const OF_SCENARIOS: [&str; 7] =
 
 /// A built-in command that takes a trace, with its options.
 enum Command {
-    Replay(Box<extension::Replay>, Permission),
+    Replay(Box<extension::Replay>, Permission, Debugging),
     Shrink(Shrink, Permission),
     Export(Export),
     Explore(Box<Explore>),
@@ -38,7 +38,7 @@ impl Command {
     /// has exactly one such argument.
     fn path(&self) -> &Path {
         match self {
-            Command::Replay(options, _) => options.what.as_ref(),
+            Command::Replay(options, ..) => options.what.as_ref(),
             Command::Shrink(options, _) if options.what.len() == 1 => options.what[0].as_ref(),
             Command::Shrink(..) => "".as_ref(),
             Command::Export(options) => &options.file,
@@ -50,17 +50,22 @@ impl Command {
 /// Runs the built-in command `name` if its argument is a trace of `test`.
 pub fn run(name: &str, matches: &ArgMatches) -> Option<Result<u8, String>> {
     let command = match name {
-        "replay" => Command::Replay(parsed(matches), parsed(matches)),
+        "replay" => Command::Replay(parsed(matches), parsed(matches), parsed(matches)),
         "shrink" => Command::Shrink(parsed(matches), parsed(matches)),
         "export" => Command::Export(parsed(matches)),
         "explore" => Command::Explore(parsed(matches)),
         _ => return None,
     };
     let refusal = || {
-        let (Command::Replay(_, permission) | Command::Shrink(_, permission)) = &command else {
+        let (Command::Replay(_, permission, _) | Command::Shrink(_, permission)) = &command else {
             return None;
         };
         let path = command.path().display();
+        if matches!(command, Command::Replay(_, _, Debugging { core: Some(_) })) {
+            return Some(Err(format!(
+                "`--core` needs the trace of a cluster, and `{path}` is none"
+            )));
+        }
         let message = format!("a command needs a trace of `test`, and `{path}` is none");
         permission.is_given().then_some(Err(message))
     };
@@ -82,7 +87,9 @@ fn run_as<T: Kind>(command: &Command, matches: &ArgMatches) -> Option<Result<u8,
     }
     signals::watch();
     Some(saved.and_then(|saved| match command {
-        Command::Replay(options, permission) => replay(&saved, options, permission),
+        Command::Replay(options, permission, Debugging { core }) => {
+            replay(&saved, options, permission, core.as_deref())
+        }
         Command::Shrink(options, permission) => {
             let out = options.out.clone().unwrap_or_else(|| shrunk_path(command.path()));
             shrink(&saved, [command.path(), &out], options, permission)
@@ -114,6 +121,7 @@ fn replay<T: Kind>(
     saved: &Saved<T>,
     options: &extension::Replay,
     permission: &Permission,
+    core: Option<&str>,
 ) -> Result<u8, String> {
     let node = options.node.as_ref().map(|name| saved.test.node(&saved.trace, name)).transpose()?;
     let selection = Selection { full: options.full, node, from: options.from, to: options.to };
@@ -134,12 +142,19 @@ fn replay<T: Kind>(
     };
     if !permission.is_given() {
         let mut notes = saved.test.how_to_permit();
+        if core.is_some() {
+            return Err(format!("`--core` runs the {}: {}", T::NOUN, notes.join("\n")));
+        }
         notes[0].insert_str(0, "this is the recorded run. To repeat it, ");
         return show(&saved.test, &saved.trace, notes).map(|()| NO_VERDICT);
     }
     let (named, programs) = permitted(saved, permission)?;
     let test = named.as_ref().unwrap_or(&saved.test);
-    let Replay { trace, notes, status } = Replay::of(saved, test, &programs)?;
+    let Replay { trace, mut notes, status } = Replay::of(saved, test, &programs)?;
+    if let Some(request) = core {
+        let words = test.core(&programs, &trace, request)?.map(|word| output::quoted_path(&word));
+        notes.push(format!("to open the core file, run: {}", words.join(" ")));
+    }
     show(test, &trace, notes).map(|()| status)
 }
 

@@ -21,21 +21,23 @@
 //! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
 //! | `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
-//! | `nemesis`, `transactions` | the faults and the transactions that a seed draws |
+//! | `nemesis`, `transactions`, `preemptions` | what a seed draws |
 //! | `verdict`, `outside`, `judges`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
 //! | `store`, `shard` | files |
-//! | `show`, `report`, `replay` | results for users |
+//! | `switches`, `show`, `report`, `replay` | results for users |
 
 pub mod campaign;
 mod delta;
+#[cfg(feature = "judge")]
 pub mod judges;
 pub mod latency;
 pub mod limits;
 pub mod nemesis;
 pub mod outside;
 pub mod plan;
+pub mod preemptions;
 pub mod queue;
 pub mod random;
 pub mod replay;
@@ -47,10 +49,12 @@ pub mod show;
 pub mod shrink;
 pub mod store;
 pub mod summary;
+pub mod switches;
 pub mod test;
 pub mod text;
 pub mod time;
 pub mod topology;
 pub mod totals;
+#[cfg(feature = "judge")]
 pub mod transactions;
 pub mod verdict;

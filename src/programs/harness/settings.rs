@@ -4,9 +4,7 @@ use std::fmt::{self, Display};
 use std::num::NonZeroU16;
 use std::ops::RangeInclusive;
 
-use seedbed_judge::transactions::{MODELS, model_named};
 use seedbed_support::plural::counted;
-use seedbed_support::spelling::hint;
 use serde::{Deserialize, Serialize};
 
 use super::time::{MILLISECOND, SECOND, Time};
@@ -320,6 +318,16 @@ impl Settings {
             return Err("`--partition-kinds` has no effect without `--nemesis partition`".into());
         }
         self.validate_targets()?;
+        #[cfg(feature = "judge")]
+        self.validate_models()?;
+        Ok(())
+    }
+
+    #[cfg(feature = "judge")]
+    fn validate_models(&self) -> Result<(), String> {
+        use seedbed_judge::transactions::{MODELS, model_named};
+        use seedbed_support::spelling::hint;
+
         match self.consistency_models.iter().find(|name| model_named(name.trim()).is_none()) {
             Some(name) => {
                 let hint = hint(name, "models", MODELS.map(|model| model.name));

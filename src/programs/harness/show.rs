@@ -6,7 +6,6 @@ use seedbed_support::output::unwritable;
 use serde_json::{Value, json};
 
 use super::campaign::Campaign;
-use super::judges::Judges;
 use super::shrink::Shrink;
 use super::store::{Store, write};
 use super::summary::Summarize;
@@ -55,7 +54,8 @@ pub trait Show: Summarize + Shrink + Store {
     fn history(&self, run: &Self::Run) -> Option<String>;
 
     /// The options with which `seedbed judge` checks the test's histories; `None` if no judge does.
-    fn judges(&self) -> Option<Judges<'_>>;
+    #[cfg(feature = "judge")]
+    fn judges(&self) -> Option<super::judges::Judges<'_>>;
 }
 
 /// The part of a run that a listing shows. `N` identifies a node.

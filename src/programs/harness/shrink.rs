@@ -94,7 +94,8 @@ pub struct Shrinking {
 impl Display for Shrinking {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (mut shrunk, mut grown) = (Vec::new(), Vec::new());
-        for ((&measure, &before), &after) in self.before.iter().zip(self.after.values()) {
+        for (&measure, &before) in &self.before {
+            let after = self.after.get(&measure).copied().unwrap_or(0);
             if measure.rounded(after) > measure.rounded(before) {
                 grown.push(measure.change(before, after));
             } else if after > 0 || measure != Measure::Preemptions {

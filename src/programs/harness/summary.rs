@@ -7,7 +7,6 @@ use seedbed_support::plural::counted;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 
 use super::settings::Settings;
 use super::test::{Test, Trace};
@@ -19,10 +18,19 @@ use super::verdict::{Skip, Verdict};
 pub type Digests = BTreeMap<PathBuf, String>;
 
 /// The SHA-256 of a file, if it can be read.
+#[cfg(feature = "cli")]
 pub fn digest_of_file(path: &Path) -> Option<String> {
+    use sha2::{Digest, Sha256};
+
     let mut digest = Sha256::new();
     std::io::copy(&mut std::fs::File::open(path).ok()?, &mut digest).ok()?;
     Some(format!("{:x}", digest.finalize()))
+}
+
+/// No digest, since only the commands compare the files of two runs.
+#[cfg(not(feature = "cli"))]
+pub fn digest_of_file(_: &Path) -> Option<String> {
+    None
 }
 
 /// How a kind of test counts its runs and reports the counts. The functions that take a summary

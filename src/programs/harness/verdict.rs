@@ -86,6 +86,8 @@ pub enum Skip {
     TypeNeverSucceeds,
     /// A fault that was asked for does not happen, or no call could show its effect.
     FaultNeverHappens,
+    /// An assertion that the test requires is never reached, or its condition is never true.
+    AssertionNeverHolds,
 }
 
 impl Display for Skip {
@@ -100,6 +102,7 @@ impl Display for Skip {
             Skip::NotApplicable => "the history lacks what its judge needs",
             Skip::TypeNeverSucceeds => "a type of request never succeeds",
             Skip::FaultNeverHappens => "a fault never happens",
+            Skip::AssertionNeverHolds => "a required assertion never holds",
         })
     }
 }

@@ -27,7 +27,8 @@
 //! - With each call of a burst, the seed draws a preemption point. A thread that reaches it stops
 //!   for 0.15 ms, or for 6 to 25 ms, while the others run. Long stops take at most a tenth of a
 //!   node's time, and show in the highest latencies.
-//! - A coverage run of about 100 calls finds the instructions that write memory outside the stack.
+//! - A coverage run of about 100 calls finds the atomic instructions, the system calls, and the
+//!   instructions that write memory outside the stack. A thread stops just before or after one.
 //!   A pass says how many preemptions it had, and at how many instructions.
 //!
 //! # Traces
@@ -76,11 +77,11 @@ mod verdict;
 mod workload;
 
 use crate::harness::limits::Limits;
+use crate::harness::preemptions::PreemptionPoints;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::test::{self, Execution};
 use crate::harness::verdict::{Stop, Verdict};
 pub use host::Mode;
-use interleaving::PreemptionPoints;
 use plan::Plan;
 use program::Program;
 use revision::Revision;

@@ -6,12 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::harness::nemesis::{self, Fault};
 use crate::harness::plan::{self, Period, PlannedFault};
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
 use crate::harness::random::Random;
 use crate::harness::settings::{CLIENTS_MAX, NODES_MAX, SECONDS_MAX, Settings};
 use crate::harness::time::{self, MILLISECOND, NANOSECONDS, Time};
-use crate::maelstrom::interleaving::{
-    Interleaving, PlannedPreemption, PreemptionPoints, SHORT_DELAY,
-};
+use crate::maelstrom::interleaving::Interleaving;
 use crate::maelstrom::message::Address;
 use crate::maelstrom::workload::{Generator, Operation};
 

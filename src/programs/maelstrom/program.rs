@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use seedbed_supervisor::Launch;
 use sha2::{Digest, Sha256};
 
-use super::interleaving::PreemptionPoints;
+use crate::harness::preemptions::PreemptionPoints;
 use crate::harness::summary::{Digests, digest_of_file};
 
 /// The environment variables that programs inherit, because interpreters find their files by them.

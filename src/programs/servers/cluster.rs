@@ -5,7 +5,6 @@ use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
 
-use seedbed_judge::recorded::default_model;
 use seedbed_supervisor::network::ipv6_of;
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +37,8 @@ const ENVIRONMENT: [(&str, &str); 9] = [
 
 /// The default of the cluster file's `recovery`.
 const RECOVERY_SECONDS: f64 = 10.0;
+/// The default of the cluster file's `step-timeout`.
+const STEP_SECONDS: f64 = 30.0;
 /// The default of `timeout` in a server's `ready`.
 const READY_SECONDS: f64 = 20.0;
 
@@ -82,6 +83,11 @@ pub struct Node {
     pub address: Ipv4Addr,
     pub role: Role,
     pub command: Vec<String>,
+    /// Whether the command runs a closure of `seedbed-cluster`, which writes `closures::Report`s.
+    pub is_closure: bool,
+    /// The index of the first node that runs the same program: the first of its table, or for a
+    /// closure the first closure.
+    pub group: usize,
     /// The command that prepares the node's folder, once for all runs.
     pub setup: Option<Vec<String>>,
     pub environment: BTreeMap<String, String>,
@@ -94,16 +100,26 @@ pub struct Node {
 /// A cluster file that has been checked, with `--set` applied and its placeholders filled in.
 pub struct Cluster {
     pub source: Source,
-    /// The type of object that the cluster implements, as `seedbed judge --object` names it.
-    pub object: String,
-    /// The consistency models that the histories must satisfy.
-    pub models: Vec<String>,
+    /// The type of object that the cluster implements, as `seedbed judge --object` names it; `None`
+    /// if the clients take steps, and check the results themselves.
+    pub object: Option<String>,
+    /// The consistency models that the histories must satisfy, separated by commas; `None` for the
+    /// default of the object.
+    pub model: Option<String>,
     /// The operations that clients make during the load; `None` for all of the object's.
     pub operations: Option<Vec<String>>,
     /// The time from the end of the load and of all faults to the final reads.
     pub recovery: Time,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     pub may_stay_unavailable: bool,
+    /// The time for which a final call is repeated, and in which a step must end.
+    pub step_timeout: Time,
+    /// Whether nodes see several processors, and threads are preempted.
+    pub has_preemptions: bool,
+    /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is given.
+    pub latencies: Vec<u16>,
+    /// The messages of the assertions that must each hold in some run.
+    pub required_assertions: Vec<String>,
     pub file_system: FileSystem,
     /// All nodes: first the servers, then the clients, and then the machines of the tasks.
     pub nodes: Vec<Node>,
@@ -144,7 +160,8 @@ fn validate_name(name: &str) -> Result<(), String> {
 fn members(file: &File) -> Result<Vec<Member<'_>>, String> {
     let mut places = Vec::new();
     for (table, groups) in [("server", &file.server), ("client", &file.client)] {
-        if groups.is_empty() || groups.iter().any(|group| group.names.is_empty()) {
+        let is_needed = table == "client" || file.object.is_some();
+        if is_needed && groups.is_empty() || groups.iter().any(|group| group.names.is_empty()) {
             return Err(format!("the file needs a `[[{table}]]`, and each needs `names`"));
         }
         for group in groups {
@@ -243,6 +260,8 @@ impl Member<'_> {
             address: self.address,
             role: self.role(above, values)?,
             command: Vec::new(),
+            is_closure: self.group.is_some_and(|group| group.closure),
+            group: above.len() - self.index,
             setup: None,
             environment: BTreeMap::from(ENVIRONMENT.map(|(key, it)| (key.into(), it.into()))),
             files: BTreeMap::new(),
@@ -268,6 +287,23 @@ impl Member<'_> {
             node.beside = Some(targets::index_of(name, above).map_err(unknown)?);
         }
         Ok(node)
+    }
+}
+
+/// Refuses the keys that need an `object` in a file without one, and an object without a judge.
+fn validate_object(file: &File) -> Result<(), String> {
+    let has_history = file.client.iter().any(|group| group.own_history == Some(true));
+    let keys = [
+        ("model", file.model.is_some()),
+        ("operations", file.operations.is_some()),
+        ("own-history", has_history),
+    ];
+    match keys.iter().find(|(_, is_given)| *is_given) {
+        Some((key, _)) if file.object.is_none() => Err(format!("`{key}` needs an `object`")),
+        _ if file.object.is_some() && !cfg!(feature = "judge") => {
+            Err("an `object` needs the feature `judge`".to_owned())
+        }
+        _ => Ok(()),
     }
 }
 
@@ -341,17 +377,15 @@ impl Cluster {
         let members = members(&file)?;
         let names = Vec::from_iter(members.iter().map(|member| member.name));
         let servers = members.iter().filter(|member| member.is_server).count();
-        let models = file.model.as_deref().unwrap_or(match file.object.as_str() {
-            // Of all their models, the others would be checked, too.
-            "list-append" | "rw-register" => "strict-serializable",
-            other => default_model(other),
-        });
+        validate_object(&file)?;
         let mut values = placeholders(&file, &members, settings)?;
         let nodes = members.iter().enumerate().map(|(index, member)| {
             let node = member.node(&file, &names[..index], &mut values);
             node.map_err(|why| format!("{}: {why}", member.name))
         });
-        let nodes = nodes.collect::<Result<_, _>>()?;
+        let mut nodes: Vec<Node> = nodes.collect::<Result<_, _>>()?;
+        let first_closure = nodes.iter().position(|node| node.is_closure).unwrap_or_default();
+        nodes.iter_mut().filter(|node| node.is_closure).for_each(|node| node.group = first_closure);
         let hosts = Vec::from_iter(members.iter().map(Member::host));
         let tasks = Tasks::of(&file, &hosts, servers, &mut values)?;
         if let Some(name) = file.parameters.keys().find(|name| !values.is_used(name)) {
@@ -362,9 +396,13 @@ impl Cluster {
         Ok(Cluster {
             source: source.clone(),
             object: file.object.clone(),
-            models: models.split(',').map(|model| model.trim().to_owned()).collect(),
+            model: file.model.clone(),
             operations: file.operations.clone(),
             recovery: duration("recovery", file.recovery.unwrap_or(RECOVERY_SECONDS))?,
+            step_timeout: duration("step-timeout", file.step_timeout.unwrap_or(STEP_SECONDS))?,
+            has_preemptions: file.preemptions,
+            latencies: file.latencies.clone(),
+            required_assertions: file.required_assertions.clone(),
             file_system: file.file_system,
             may_stay_unavailable: file.may_stay_unavailable,
             nodes,
@@ -410,6 +448,28 @@ impl Cluster {
     /// own.
     pub fn driven_clients(&self) -> impl Iterator<Item = usize> {
         self.clients().filter(|client| matches!(self.nodes[*client].role, Role::Client))
+    }
+
+    /// Whether any node runs a closure of `seedbed-cluster`.
+    pub fn has_closures(&self) -> bool {
+        self.nodes.iter().any(|node| node.is_closure)
+    }
+
+    /// Whether `node` is a client whose own code checks what it sees. Such a client is never
+    /// restarted for its final calls. Its input ends after these, and it must then exit with 0.
+    pub fn is_self_checking(&self, node: usize) -> bool {
+        let node = &self.nodes[node];
+        matches!(node.role, Role::Client) && (node.is_closure || self.object.is_none())
+    }
+
+    /// The indices of the nodes whose threads are preempted: the servers, or the clients of a
+    /// cluster that has no server.
+    pub fn preempted_nodes(&self) -> Range<usize> {
+        match self.has_preemptions {
+            false => 0..0,
+            true if self.servers().is_empty() => self.clients(),
+            true => self.servers(),
+        }
     }
 
     pub fn name_of(&self, node: usize) -> &str {

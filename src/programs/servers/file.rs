@@ -14,7 +14,8 @@ use crate::harness::time::{self, Time};
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct File {
     /// The type of object that the cluster implements, as `seedbed judge --object` names it.
-    pub object: String,
+    /// Without one, the clients take steps, and check the results themselves.
+    pub object: Option<String>,
     /// The consistency models that the histories must satisfy, separated by commas.
     pub model: Option<String>,
     /// The operations that clients make during the load; `None` for all of the object's.
@@ -24,6 +25,17 @@ pub struct File {
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     #[serde(default)]
     pub may_stay_unavailable: bool,
+    /// The seconds for which a final call is repeated, and in which a step must end.
+    pub step_timeout: Option<f64>,
+    /// Whether nodes see several processors, and the threads of servers are preempted.
+    #[serde(default)]
+    pub preemptions: bool,
+    /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is given.
+    #[serde(default)]
+    pub latencies: Vec<u16>,
+    /// The messages of the assertions that must each hold in some run.
+    #[serde(default)]
+    pub required_assertions: Vec<String>,
     #[serde(default)]
     pub file_system: FileSystem,
     /// Defaults for the options of `test`.
@@ -126,6 +138,9 @@ pub struct Group {
     pub on_exit: Option<OnExit>,
     /// Whether the clients of this group choose their own calls, and print their history.
     pub own_history: Option<bool>,
+    /// Whether the command runs a closure of `seedbed-cluster`, which writes this key.
+    #[serde(default)]
+    pub closure: bool,
 }
 
 /// The command of a node: a line that is split as a shell would, or a list of words.

@@ -6,13 +6,16 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 #[cfg(windows)]
 use std::os::windows::fs::symlink_file as symlink;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::{fs, io};
 
 use seedbed_supervisor::local::{Denied, Mount, Namespace};
 use seedbed_supervisor::{Launch, Rules};
 
+use super::assertions;
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
 use super::revision::Revision;
+use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
 use crate::harness::scratch;
 use crate::harness::summary::{Digests, digest_of_file};
 use crate::harness::text::excerpt;
@@ -37,12 +40,22 @@ pub struct Prepared {
     pub outside_writes: BTreeSet<PathBuf>,
 }
 
+/// What the coverage run has found.
+pub struct Covered {
+    /// The preemption points of each program, by the `group` of its nodes.
+    pub points: BTreeMap<usize, PreemptionPoints>,
+    /// Whether a program executes more code than the coverage run has followed.
+    pub is_partial: bool,
+}
+
 /// The programs of a cluster's commands, as they were found on this machine.
 pub struct Commands {
     /// For each node and each first word of its commands, the words that start that program.
     programs: BTreeMap<(usize, String), Vec<String>>,
     /// What the setups have left; `None` if the cluster has none.
     pub prepared: Option<Prepared>,
+    /// What the coverage run has found, once a seed has needed it.
+    pub covered: OnceLock<Result<Covered, String>>,
 }
 
 /// The words that start the program `name` of a node, which is looked for in the node's `PATH`, and
@@ -83,7 +96,7 @@ impl Commands {
             let program = find_program(cluster, &cluster.nodes[node], &command[0])?;
             programs.insert((node, command[0].clone()), program);
         }
-        Ok(Commands { programs, prepared: None })
+        Ok(Commands { programs, prepared: None, covered: OnceLock::new() })
     }
 
     /// How to start `command`, one of those of `node`, in `folder` and under the rules of
@@ -99,6 +112,12 @@ impl Commands {
         let mut launch = Launch::new(&program[0], folder);
         launch.arguments = [&program[1..], &command[1..]].concat();
         launch.environment = cluster.nodes[node].environment.clone().into_iter().collect();
+        if revision >= Revision::Recovery {
+            launch.environment.push((assertions::VARIABLE.into(), assertions::PATH.into()));
+        }
+        if cluster.has_preemptions {
+            launch.processors = SEVERAL_PROCESSORS;
+        }
         launch.rules = if revision == Revision::First { Rules::V3 } else { Rules::V4 };
         launch
     }
@@ -208,9 +227,10 @@ pub fn clear_memory(folder: &Path) -> io::Result<()> {
 }
 
 /// Whether a path that is relative to a node's folder leads into its `/dev/shm`, `/proc` or `/sys`,
-/// and not to a disk.
+/// or to the file for its assertions, and not to a disk.
 pub fn is_in_memory(path: &Path) -> bool {
-    [SHARED_MEMORY, "proc", "sys"].iter().any(|name| path.starts_with(Path::new("..").join(name)))
+    let names = [SHARED_MEMORY, "proc", "sys", assertions::PATH.trim_start_matches('/')];
+    names.iter().any(|name| path.starts_with(Path::new("..").join(name)))
 }
 
 /// The sentence that names what the supervisor has `denied` a node before it failed, with a space
@@ -234,8 +254,12 @@ pub fn log_tail(log: &[&str]) -> String {
     lines.fold(start.to_owned(), |text, line| format!("{text}\n  {}", excerpt(line, 300)))
 }
 
-/// The SHA-256 of each file, by its path as the nodes see it.
+/// The SHA-256 of each file, by its path as the nodes see it. A cluster with closures has none: its
+/// test program is large, and changes with each edit.
 pub fn digests(cluster: &Cluster, files: &BTreeSet<PathBuf>) -> Digests {
+    if cluster.has_closures() {
+        return Digests::new();
+    }
     let digest = |path: &PathBuf| {
         let within = path.strip_prefix(cluster.source.folder());
         let shown = within.map_or(path.clone(), |rest| Path::new(CLUSTER_FOLDER).join(rest));

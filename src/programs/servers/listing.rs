@@ -11,12 +11,15 @@ use super::Trace;
 use super::cluster::Cluster;
 use super::run::{Call, Event, Timestamp};
 use crate::harness::show::Selection;
+use crate::harness::switches;
 use crate::harness::text::excerpt;
 use crate::harness::time::{self, Time};
 use crate::harness::verdict::Outcome;
 
 /// The number of calls that a listing has without `--full`, besides those of the violation.
 const CALLS_MAX: usize = 40;
+/// The number of last preemptions that a listing has without `--full`.
+const PREEMPTIONS_MAX: usize = 8;
 /// The number of last lines of the failed node's log that a listing has.
 const LOG_TAIL: usize = 15;
 /// The most characters of a value that a listing shows.
@@ -76,6 +79,16 @@ pub fn event(cluster: &Cluster, event: &Event) -> Option<String> {
         }
         Event::Leader { node } => format!("{} is the leader", cluster.name_of(*node)),
         Event::FinalPhase => "the final calls begin".to_owned(),
+        Event::Switch { node, switch } => {
+            format!("in {}, {}", cluster.name_of(*node), excerpt(&switches::line(switch), 300))
+        }
+        Event::InputEnds { node } => format!("{} makes its last checks", cluster.name_of(*node)),
+        Event::Panic { node, panic } => {
+            format!("{} {}", cluster.name_of(*node), excerpt(&panic.to_string(), 300))
+        }
+        Event::AssertionFails { node, message } => {
+            format!("{} violates \"{}\"", cluster.name_of(*node), excerpt(message, 200))
+        }
     })
 }
 
@@ -104,7 +117,13 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     let (run, &Selection { full, node, .. }) = (&trace.run, selection);
     let is_selected = |other: usize| node.is_none_or(|node| node == other);
     let mut lines: Vec<(Time, u64, String)> = Vec::new();
+    let mut hidden =
+        if full { 0 } else { run.preemptions().count().saturating_sub(PREEMPTIONS_MAX) };
     for timed in &run.events {
+        if matches!(timed.event, Event::Switch { .. }) && hidden > 0 {
+            hidden -= 1;
+            continue;
+        }
         // A log line has no position. At one time, it follows a restart, and precedes all else.
         let is_restart = matches!(timed.event, Event::Restart { .. });
         let (time, position) =
@@ -147,7 +166,8 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     );
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");
-        lines.push(format!("  `--full` lists {omitted}, and the logs"));
+        let how = if cluster.has_closures() { "a replay" } else { "`--full`" };
+        lines.push(format!("  {how} lists {omitted}, and the logs"));
     }
     lines
 }

@@ -16,6 +16,10 @@
 //! - A machine has been up for a minute to ten days when a run begins, and for 2 to 20 seconds when
 //!   its server starts after a power loss.
 //! - One in 12 calls begins a burst of up to four simultaneous calls.
+//! - With `preemptions`, one in 3 calls does so. Each call brings two preemptions, at any server. For
+//!   2 ms, that server then takes the packets together that arrive within 0.3 ms. A cluster without
+//!   servers gets up to eight preemptions at its clients, when they have started. Seed 0 preempts
+//!   only before writes, and so needs no coverage run.
 //! - A TCP sender blocks when 128 KiB are unacknowledged. A write of up to 1,448 bytes stays whole.
 //!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
 //!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.
@@ -32,16 +36,21 @@
 //! |---|---|
 //! | `file`, `template`, `targets`, `overrides`, `tasks`, `cluster` | the cluster file |
 //! | `revision`, `workload`, `faults`, `plan` | what a seed draws |
+//! | `closures`, `assertions` | what the nodes' own code reports |
 //! | `host`, `setup` | the programs and their folders |
 //! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
-//! | `verdict`, `summary` | what a run shows, and a range of seeds |
-//! | `trace`, `shrink` | counterexamples |
+//! | `history`, `verdict`, `summary` | what a run shows, and a range of seeds |
+//! | `schedules`, `trace`, `shrink` | counterexamples |
 //! | `listing`, `difference`, `page`, `show` | how a trace is shown |
 
+mod assertions;
+pub mod closures;
 pub mod cluster;
 mod difference;
 mod faults;
 pub mod file;
+#[cfg(feature = "judge")]
+mod history;
 mod host;
 mod listing;
 pub mod overrides;
@@ -50,6 +59,7 @@ mod plan;
 mod recovery;
 mod revision;
 mod run;
+pub mod schedules;
 mod setup;
 mod show;
 mod shrink;
@@ -57,21 +67,29 @@ mod simulation;
 mod summary;
 mod targets;
 mod tasks;
-mod template;
+pub mod template;
 mod trace;
 mod traffic;
 mod verdict;
 mod workload;
 
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use seedbed_support::output::unwritable;
+
 use crate::harness::limits::Limits;
 use crate::harness::settings::Settings;
 use crate::harness::test::{self, Execution};
+use crate::harness::time::{self, MILLISECOND};
 use crate::harness::verdict::{Stop, Verdict};
 use cluster::Cluster;
-use host::Commands;
+pub use host::Commands;
+use host::Covered;
 use plan::Plan;
 use revision::Revision;
 use run::Run;
+pub use trace::Origin;
 use workload::Workload;
 
 /// A judged run of a cluster, with its plan.
@@ -85,6 +103,8 @@ pub struct Test {
     revision: Revision,
     /// The calls that clients get; `None` if all clients print their own history.
     workload: Option<Workload>,
+    /// The `#[test]` that has the cluster, unless a cluster file has it.
+    pub origin: Option<Origin>,
 }
 
 impl Test {
@@ -93,7 +113,41 @@ impl Test {
     pub fn new(cluster: Cluster, settings: Settings, limits: Limits) -> Result<Test, String> {
         let workload = Workload::of(&cluster).map_err(|reason| cluster.source.error(reason))?;
         faults::validate(&cluster, &settings)?;
-        Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload })
+        Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload, origin: None })
+    }
+
+    /// Repeats the run of `trace`, and writes a core file into `folder`. `request` is `NODE` for the
+    /// end of the run, or `NODE@SECONDS`. Returns the words of the command that opens that file.
+    pub fn write_core(
+        &self,
+        commands: &Commands,
+        trace: &Trace,
+        request: &str,
+        folder: &Path,
+    ) -> Result<[PathBuf; 3], String> {
+        let (name, seconds) =
+            request.split_once('@').map_or((request, None), |(name, it)| (name, Some(it)));
+        let names = Vec::from_iter(self.cluster.nodes.iter().map(|node| node.name.as_str()));
+        let node = targets::index_of(name, &names)?;
+        let time = match seconds.map(|text| text.trim_end_matches(['s', ' ']).parse()) {
+            // A listing rounds its times to milliseconds.
+            Some(Ok(seconds @ 0.0..)) => {
+                time::from_seconds(seconds).saturating_add(MILLISECOND / 2)
+            }
+            Some(_) => return Err(format!("`{request}` has no time, such as {name}@1.250")),
+            // The process of a node that exits is gone after its last step.
+            None if trace.run.ends_with_exit_of(node) => trace.run.end.saturating_sub(1),
+            None => trace.run.end,
+        };
+        let path = folder.join(format!("{}-{name}.core", self.cluster.source.name()));
+        std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
+        let program = simulation::write_core(self, (commands, &trace.plan), (node, time), &path)?;
+        Ok(["gdb".into(), program, path])
+    }
+
+    /// What the coverage run has found. The first call makes that run.
+    fn covered<'a>(&self, commands: &'a Commands) -> Result<&'a Covered, String> {
+        Ok(commands.covered.get_or_init(|| simulation::cover(self, commands)).as_ref()?)
     }
 
     /// Whether clients make final calls after the recovery.
@@ -112,11 +166,12 @@ impl test::Test for Test {
         &self.settings
     }
 
-    /// Finds the program of each command, and runs the setups. Before any run, it also refuses an
-    /// object or a model that the judge does not have, and a machine on which the supervisor does
-    /// not work.
+    /// Finds the program of each command, and runs the setups. Before any run,
+    /// it refuses an object or a model that the judge does not have, and a machine on which the
+    /// supervisor does not work.
     fn find_programs(&self) -> Result<Commands, String> {
-        verdict::validate(&self.cluster)?;
+        #[cfg(feature = "judge")]
+        history::validate(&self.cluster)?;
         let mut commands = Commands::find(&self.cluster)?;
         seedbed_supervisor::availability()
             .map_err(|why| format!("no cluster can run here: {why}"))?;
@@ -124,8 +179,14 @@ impl test::Test for Test {
         Ok(commands)
     }
 
-    fn plan(&self, _: &Commands, seed: u64) -> Result<Plan, String> {
-        Ok(Plan::of_seed(&self.cluster, self.workload.as_ref(), &self.settings, seed))
+    fn plan(&self, commands: &Commands, seed: u64) -> Result<Plan, String> {
+        let mut plan = Plan::of_seed(&self.cluster, self.workload.as_ref(), &self.settings, seed);
+        // The first seed shows a shallow bug before the coverage run has taken its time.
+        match self.cluster.has_preemptions && seed > 0 {
+            true => plan.add_preemptions(&self.cluster, &self.covered(commands)?.points),
+            false => plan.add_preemptions(&self.cluster, &BTreeMap::new()),
+        }
+        Ok(plan)
     }
 
     fn is_valid(&self, plan: &Plan) -> bool {

@@ -6,7 +6,8 @@ use super::file::File;
 use super::targets;
 
 /// The top-level keys of a cluster file that `--set` may change.
-const KEYS: [&str; 5] = ["file-system", "may-stay-unavailable", "model", "operations", "recovery"];
+const KEYS: [&str; 6] =
+    ["file-system", "may-stay-unavailable", "model", "operations", "preemptions", "recovery"];
 
 /// The message for a top-level `key` that a file has in `table`; `None` for any other key.
 pub fn misplaced(key: &str, table: &str) -> Option<String> {
@@ -39,6 +40,9 @@ pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
         }
         "model" => file.model = Some(value.to_owned()),
         "operations" => file.operations = Some(items(value)),
+        "preemptions" => {
+            file.preemptions = value.parse().map_err(|_| takes("`true` or `false`"))?
+        }
         "recovery" => {
             let seconds = value.strip_suffix('s').unwrap_or(value).parse();
             file.recovery = Some(seconds.map_err(|_| takes("a number of seconds"))?);

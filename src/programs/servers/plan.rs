@@ -1,6 +1,6 @@
 //! The plan of a run: all that it depends on, besides the cluster, the settings and the programs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -9,12 +9,19 @@ use super::cluster::{Cluster, Role};
 use super::faults::{self, Fault};
 use super::workload::Workload;
 use crate::harness::plan::{self, Period, PlannedFault};
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
 use crate::harness::random::Random;
 use crate::harness::settings::{SECONDS_MAX, Settings};
-use crate::harness::time::{self, Time};
+use crate::harness::time::{self, MILLISECOND, Time};
 
 /// On average, one in `BURST_ONE_IN` calls begins a burst of simultaneous calls.
 const BURST_ONE_IN: u64 = 12;
+/// In a cluster with preemptions, one in `RACY_BURST_ONE_IN` calls begins a burst.
+const RACY_BURST_ONE_IN: u64 = 3;
+/// The number of preemptions that come with each call.
+const PREEMPTIONS_PER_CALL: usize = 2;
+/// The most preemptions in a run without a load, which all become pending at its beginning.
+const PREEMPTIONS_WITHOUT_LOAD: usize = 8;
 /// The most calls in one burst.
 const BURST_MAX: usize = 4;
 
@@ -45,14 +52,20 @@ pub struct Plan {
     /// call, and the call is left out if no client is idle.
     pub pins_clients: bool,
     pub faults: Vec<PlannedFault<Fault>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub preemptions: Vec<PlannedPreemption>,
+    /// The mean latency of packets, unless it is that of the settings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency: Option<Time>,
 }
 
-/// Forms bursts: moves some `calls` to the time of an earlier call, at most one for each of the
-/// `clients`.
-fn form_bursts(mut calls: &mut [PlannedCall], clients: usize, seed: u64) {
-    let mut random = Random::new(seed, "bursts");
+/// Forms bursts: moves some `calls` to the time of an earlier call, at most one for each client of
+/// `cluster`.
+fn form_bursts(mut calls: &mut [PlannedCall], cluster: &Cluster, seed: u64) {
+    let (mut random, clients) = (Random::new(seed, "bursts"), cluster.driven_clients().count());
+    let odds = if cluster.has_preemptions { RACY_BURST_ONE_IN } else { BURST_ONE_IN };
     while let Some(time) = calls.first().map(|call| call.time) {
-        let length = if random.one_in(BURST_ONE_IN) { 2 + random.index(BURST_MAX - 1) } else { 1 };
+        let length = if random.one_in(odds) { 2 + random.index(BURST_MAX - 1) } else { 1 };
         let burst;
         (burst, calls) = calls.split_at_mut(length.min(clients).min(calls.len()));
         burst.iter_mut().for_each(|call| call.time = time);
@@ -63,10 +76,42 @@ impl Plan {
     /// A plan without calls and faults, and with another seed. Its run has only the final calls.
     pub fn without_load(&self) -> Plan {
         let (seed, clients) = (self.seed.wrapping_add(1), self.clients.clone());
-        let (calls, faults) = Default::default();
-        Plan { seed, clients, duration: 0, is_cut: false, calls, pins_clients: true, faults }
+        let (calls, faults, preemptions) = Default::default();
+        let (duration, is_cut, pins_clients) = (0, false, true);
+        Plan { seed, clients, duration, is_cut, calls, pins_clients, faults, preemptions, ..*self }
     }
 
+    /// Adds the preemptions that come with each call. `points` has the preemption points of each
+    /// program, as far as they are known.
+    pub fn add_preemptions(
+        &mut self,
+        cluster: &Cluster,
+        points: &BTreeMap<usize, PreemptionPoints>,
+    ) {
+        let (nodes, random) =
+            (cluster.preempted_nodes(), &mut Random::new(self.seed, "preemptions"));
+        if nodes.is_empty() {
+            return;
+        }
+        let mut times =
+            Vec::from_iter(self.calls.iter().flat_map(|it| [it.time; PREEMPTIONS_PER_CALL]));
+        if times.is_empty() {
+            times = vec![0; 1 + random.index(PREEMPTIONS_WITHOUT_LOAD)];
+        }
+        let (mut last_long, none) = (BTreeMap::new(), PreemptionPoints::default());
+        for time in times {
+            let node = nodes.start + random.index(nodes.len());
+            let calm = last_long.get(&node).map_or(Time::MAX, |last| time - last);
+            let preemption =
+                points.get(&cluster.nodes[node].group).unwrap_or(&none).draw(random, calm);
+            if Time::from(preemption.delay) > SHORT_DELAY {
+                last_long.insert(node, time);
+            }
+            self.preemptions.push(PlannedPreemption { time, node, preemption });
+        }
+    }
+
+    /// The plan of a seed, without its preemptions.
     pub fn of_seed(
         cluster: &Cluster,
         workload: Option<&Workload>,
@@ -84,7 +129,9 @@ impl Plan {
             calls.push(PlannedCall { time, client: clients[random.index(clients.len())], request });
             time = time.saturating_add(random.below(time::from_seconds(2.0 / settings.rate)));
         }
-        form_bursts(&mut calls, clients.len(), seed);
+        form_bursts(&mut calls, cluster, seed);
+        let latency =
+            cluster.latencies.get(Random::new(seed, "latency").index(cluster.latencies.len()));
         Plan {
             seed,
             clients: cluster.clients().collect(),
@@ -93,6 +140,10 @@ impl Plan {
             calls,
             pins_clients: false,
             faults: faults::draw(cluster, settings, seed, duration),
+            preemptions: Vec::new(),
+            latency: latency
+                .filter(|_| settings.latency == 0)
+                .map(|it| Time::from(*it) * MILLISECOND),
         }
     }
 
@@ -114,6 +165,11 @@ impl Plan {
             && self.clients.iter().all(|client| cluster.clients().contains(client))
             && self.calls.iter().all(is_valid_call)
             && self.faults.iter().all(is_valid_fault)
+            && self
+                .preemptions
+                .iter()
+                .all(|it| it.node < cluster.nodes.len() && it.time <= self.duration)
+            && self.latency <= Some(Time::from(u16::MAX) * MILLISECOND)
     }
 }
 
@@ -126,11 +182,13 @@ impl plan::Plan for Plan {
         let mut times = BTreeSet::from([0, self.duration]);
         times.extend(self.calls.iter().map(|call| call.time));
         times.extend(self.faults.iter().flat_map(PlannedFault::times));
+        times.extend(self.preemptions.iter().map(|preemption| preemption.time));
         times
     }
 
     fn remove_time(&mut self, period: &Period) {
         period.remove_from_events(&mut self.calls, |call| &mut call.time);
+        period.remove_from_events(&mut self.preemptions, |preemption| &mut preemption.time);
         period.remove_from_faults(&mut self.faults);
         self.duration = period.moved(self.duration);
     }

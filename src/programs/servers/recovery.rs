@@ -10,9 +10,6 @@ use crate::harness::verdict::{Outcome, Violation};
 /// The name of the property.
 pub const SERVES_CALLS: &str = "the cluster serves calls when it has no fault";
 
-/// The time for which a client repeats a final call that is not served.
-pub const FINAL_CALL_TIMEOUT: Time = 30 * SECOND;
-
 /// The time from the start of the clients to the load. A client with its own history is so much
 /// early.
 pub const CLIENT_STARTUP: Time = 200 * MILLISECOND;

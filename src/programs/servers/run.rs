@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use seedbed_supervisor::disk::{PowerLoss, Uncovered};
+use seedbed_supervisor::{Preemption, Switch};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::closures::Panic;
 use super::cluster::{Cluster, Role};
 use super::faults::Fault;
 use super::traffic::Traffic;
@@ -75,6 +77,25 @@ pub enum Event {
     },
     /// The servers have had time to recover, and the final calls begin.
     FinalPhase,
+    /// A thread of a node is preempted.
+    Switch {
+        node: usize,
+        switch: Switch,
+    },
+    /// The input of a self-checking client ends, so that it makes its last checks and exits.
+    InputEnds {
+        node: usize,
+    },
+    /// A thread of a closure panics.
+    Panic {
+        node: usize,
+        panic: Panic,
+    },
+    /// A node reports that its assertion with this message is violated.
+    AssertionFails {
+        node: usize,
+        message: String,
+    },
 }
 
 /// An event of a cluster's run, with its timestamp.
@@ -137,6 +158,10 @@ pub struct Run {
     /// For each node, the system calls that the supervisor has refused it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub refused: BTreeMap<usize, BTreeSet<String>>,
+    /// The assertions that are meant to be reached or have been tested, by their messages, and
+    /// whether each has been tested.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assertions: BTreeMap<String, bool>,
     #[serde(skip)]
     pub traffic: Traffic,
     /// The number of packets that the nodes have sent.
@@ -153,6 +178,10 @@ impl Event {
             Event::DiskChanges { node, .. }
             | Event::Restart { node }
             | Event::Leader { node }
+            | Event::Switch { node, .. }
+            | Event::InputEnds { node }
+            | Event::Panic { node, .. }
+            | Event::AssertionFails { node, .. }
             | Event::Exit { node, .. } => [*node].into(),
             Event::LoadBegins | Event::FinalPhase => BTreeSet::new(),
         }
@@ -250,6 +279,28 @@ impl Run {
                 && final_phase.is_some_and(|phase| phase.timestamp.time == call.last_time())
         };
         self.calls.iter().filter(|call| call.end.is_none() || is_abandoned(call)).count()
+    }
+
+    /// The node whose panic has ended the run, and that panic.
+    pub fn panic(&self) -> Option<(usize, &Panic)> {
+        self.events.iter().rev().find_map(|timed| match &timed.event {
+            Event::Panic { node, panic } => Some((*node, panic)),
+            _ => None,
+        })
+    }
+
+    /// Whether the last event of the run is the exit of `node`.
+    pub fn ends_with_exit_of(&self, node: usize) -> bool {
+        let last = self.events.last().map(|timed| &timed.event);
+        matches!(last, Some(Event::Exit { node: exited, .. }) if *exited == node)
+    }
+
+    /// The planned preemptions that have stopped a thread.
+    pub fn preemptions(&self) -> impl Iterator<Item = &Preemption> {
+        self.events.iter().filter_map(|timed| match &timed.event {
+            Event::Switch { switch: Switch::Preempted { by, .. }, .. } => Some(by),
+            _ => None,
+        })
     }
 
     /// Whether a write of `client` has succeeded, but none of its last ten.

@@ -2,9 +2,8 @@
 
 use super::file::FileSystem;
 use super::run::Run;
-use super::{Test, Trace, listing, page, verdict};
+use super::{Test, Trace, listing, page};
 use crate::harness::campaign::Campaign;
-use crate::harness::judges::Judges;
 use crate::harness::settings::Nemesis;
 use crate::harness::show::{Selection, Show, explanation};
 use crate::harness::verdict::{Verdict, WITHIN_LIMITS};
@@ -44,7 +43,10 @@ impl Show for Test {
     }
 
     fn advice(&self, trace: &Trace) -> Option<String> {
-        if trace.property() == Some(WITHIN_LIMITS) {
+        if self.origin.is_some() {
+            // The advice names options of the command line.
+            return None;
+        } else if trace.property() == Some(WITHIN_LIMITS) {
             return Some("`--memory` and `--cpu-limit` set the limits".to_owned());
         }
         let loses_power = trace.plan.faults.iter().any(|it| it.fault.kind() == Nemesis::PowerLoss);
@@ -58,11 +60,17 @@ impl Show for Test {
         page::html(&self.cluster, trace, &explanation(self, trace))
     }
 
+    #[cfg_attr(not(feature = "judge"), expect(unused_variables))]
     fn history(&self, run: &Run) -> Option<String> {
-        Some(verdict::history(&self.cluster, run).text)
+        match self.cluster.object {
+            #[cfg(feature = "judge")]
+            Some(_) => Some(super::history::of(&self.cluster, run).text),
+            _ => None,
+        }
     }
 
-    fn judges(&self) -> Option<Judges<'_>> {
-        Some(verdict::judges(&self.cluster))
+    #[cfg(feature = "judge")]
+    fn judges(&self) -> Option<crate::harness::judges::Judges<'_>> {
+        super::history::judges(&self.cluster)
     }
 }

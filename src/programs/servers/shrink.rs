@@ -1,41 +1,57 @@
-//! The passes that shrink a cluster's plan: to fewer faults, clients and calls, and less time.
+//! The passes that shrink a cluster's plan: to fewer faults, preemptions, clients and calls, and
+//! less time.
 //!
 //! A run of real servers takes long, so the passes begin with the guesses that remove most.
 
 use super::plan::Plan;
 use super::{Test, Trace};
 use crate::harness::plan::{Period, Plan as _};
-use crate::harness::shrink::{self, GAP_MIN, Measure, Shrink, Size};
+use crate::harness::shrink::{self, GAP_MIN, Measure, Shrink, Size, Variant};
 use crate::harness::time::{MILLISECOND, Time};
 
 /// The length above which a gap in a plan is worth the runs that shorten it.
 const GAP_SHORTENED: Time = 500 * MILLISECOND;
 
+/// The number of further seeds with which a plan that has preemptions is tried.
+const FURTHER_SEEDS: u64 = 3;
+
 type Shrinker<'a> = shrink::Shrinker<'a, Test>;
 
 impl Shrink for Test {
     fn size(Trace { plan, run, .. }: &Trace) -> Size {
-        Size::from([
+        let mut size = Size::from([
             (Measure::Calls, run.calls.len()),
             (Measure::Faults, plan.faults.len()),
             (Measure::Clients, plan.clients.len()),
             (Measure::Microseconds, run.end as usize),
-        ])
+        ]);
+        size.extend(
+            (!plan.preemptions.is_empty())
+                .then(|| (Measure::Preemptions, run.preemptions().count())),
+        );
+        size
     }
 
-    /// Accepts every candidate, because each pass only removes something from the plan.
-    fn is_better(_: &Trace, _: &Trace) -> bool {
-        true
+    /// Accepts every candidate that panics at the same place, if at all, because each pass only
+    /// removes something from the plan.
+    fn is_better(candidate: &Trace, best: &Trace) -> bool {
+        let [one, other] = [candidate, best].map(|it| it.run.panic().map(|(_, it)| &it.location));
+        one == other
     }
 
     fn run_passes(shrinker: &mut Shrinker<'_>) {
-        let parts = |plan: &Plan| plan.faults.len() + plan.clients.len() + plan.calls.len();
+        let parts = |plan: &Plan| {
+            plan.faults.len() + plan.clients.len() + plan.calls.len() + plan.preemptions.len()
+        };
+        let seed = shrinker.best.plan.seed;
         cut_after_violation(shrinker);
+        keep_needed_preemptions(shrinker);
         keep_core(shrinker);
         loop {
-            let earlier = parts(&shrinker.best.plan);
+            let (earlier, variants) = (parts(&shrinker.best.plan), variants(&shrinker.best.plan));
             shrinker.leave_out(|plan| &mut plan.faults, &[]);
-            shrinker.leave_out(|plan| &mut plan.calls, &[]);
+            shrinker.leave_out(|plan| &mut plan.preemptions, &[]);
+            shrinker.leave_out(|plan| &mut plan.calls, &variants);
             remove_clients(shrinker);
             cut_after_violation(shrinker);
             shrinker.shorten_gaps(GAP_SHORTENED, 2, &[]);
@@ -43,8 +59,28 @@ impl Shrink for Test {
                 break;
             }
         }
-        shrinker.best.from = format!("seed {}, shrunk", shrinker.best.plan.seed);
+        shrinker.best.from = format!("seed {seed}, shrunk");
     }
+}
+
+/// The further seeds with which a candidate is tried, if the plan has preemptions. Whether a
+/// preemption hits a race depends on the order of the threads, which any change of a plan shifts.
+fn variants(best: &Plan) -> Vec<Variant<Plan>> {
+    let seeds = 1..=if best.preemptions.is_empty() { 0 } else { FURTHER_SEEDS };
+    let variant = |number| -> Variant<Plan> {
+        Box::new(move |plan| plan.seed = plan.seed.wrapping_add(number))
+    };
+    seeds.map(variant).collect()
+}
+
+/// Tries the plan without preemptions, and else with only the last ones that have happened.
+fn keep_needed_preemptions(shrinker: &mut Shrinker<'_>) {
+    const KEPT: [usize; 6] = [0, 1, 2, 4, 8, usize::MAX];
+    let happened = Vec::from_iter(shrinker.best.run.preemptions().cloned());
+    shrinker.try_changes(KEPT.len(), &variants(&shrinker.best.plan), &|plan, number| {
+        let kept = &happened[happened.len().saturating_sub(KEPT[number])..];
+        plan.preemptions.retain(|planned| kept.contains(&planned.preemption));
+    });
 }
 
 /// Tries to end the load as soon as the violation is complete. If nothing can undo the violation,

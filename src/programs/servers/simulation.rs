@@ -6,20 +6,26 @@
 
 mod clients;
 mod contacts;
+mod core_file;
 mod final_calls;
 mod health;
 mod injection;
 mod links;
 mod logs;
 mod machines;
+mod oracles;
+mod preemptions;
 mod tasks;
+
+pub use core_file::write_core;
+pub use preemptions::cover;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher;
 use std::path::Path;
 
 use seedbed_supervisor::disk::Uncovered;
-use seedbed_supervisor::local::{OutsideFiles, Tracer, with_tracer};
+use seedbed_supervisor::local::{Coverage, OutsideFiles, Tracer, with_tracer};
 use seedbed_supervisor::network::Packet;
 use seedbed_support::digest::Digest;
 
@@ -98,6 +104,10 @@ enum Pending {
     Call {
         index: usize,
     },
+    /// The preemption with the index `index` in the plan becomes pending at its node.
+    Preemption {
+        index: usize,
+    },
     /// The fault with the index `index` in the plan begins.
     FaultBegins {
         index: usize,
@@ -124,6 +134,10 @@ enum Pending {
     },
     /// The time is over in which a client's final call had to be served.
     FinalCallTimeout {
+        client: usize,
+    },
+    /// The time is over in which a client had to exit after the end of its input.
+    ExitTimeout {
         client: usize,
     },
     /// The next round of final calls begins, if the clients with their own history have exited.
@@ -153,6 +167,8 @@ struct Simulation<'a> {
     /// plan. An aimed fault has its target.
     faults: Vec<(usize, Fault)>,
     undos: Undos,
+    /// In the coverage run, the coverage of each program, by the `group` of its nodes.
+    coverage: BTreeMap<usize, Coverage>,
     /// The server that was the last to log that it is the leader, unless it has stopped since.
     logged_leader: Option<usize>,
     /// The time from the end of the load and of all faults to the final calls.
@@ -208,14 +224,25 @@ fn simulate(
     plan: &Plan,
     recovery: Time,
 ) -> Result<(Execution<Test>, Vec<Outage>), String> {
-    let unwritable = |error| format!("the nodes' folders can't be created: {error}");
-    let folder = scratch::folder().map_err(unwritable)?;
-    let simulate = |tracer: &Tracer| {
-        let simulation = Simulation::new(test, commands, plan, tracer, folder.path())?;
+    with_simulation(test, commands, plan, |simulation, folder| {
         let mut simulation = Simulation { recovery, ..simulation };
         let result = simulation.run_to_end().and_then(|()| simulation.outages());
         let (outages, stop) = result.map_or_else(|stop| (Vec::new(), Some(stop)), |it| (it, None));
-        Ok((simulation.finish(stop, folder.path()), outages))
+        (simulation.finish(stop, folder), outages)
+    })
+}
+
+/// Calls `work` with a new simulation of `plan`, and with the folder of its run.
+fn with_simulation<T: Send>(
+    test: &Test,
+    commands: &Commands,
+    plan: &Plan,
+    work: impl FnOnce(Simulation<'_>, &Path) -> T + Send,
+) -> Result<T, String> {
+    let unwritable = |error| format!("the nodes' folders can't be created: {error}");
+    let folder = scratch::folder().map_err(unwritable)?;
+    let simulate = |tracer: &Tracer| {
+        Ok(work(Simulation::new(test, commands, plan, tracer, folder.path())?, folder.path()))
     };
     // The tracer's thread has its own descriptors, so none may pass to or from it. `simulate`
     // captures only paths and plain data, and its result has no file.
@@ -243,11 +270,12 @@ impl<'a> Simulation<'a> {
             tracer,
             machines: machines.collect::<Result<_, _>>()?,
             clients: plan.clients.iter().map(|client| (*client, Client::default())).collect(),
-            links: Links::new(test, plan.seed),
+            links: Links::new(test, plan),
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
             undos: Undos::default(),
+            coverage: BTreeMap::new(),
             logged_leader: None,
             recovery: test.cluster.recovery,
             final_calls: FinalCalls::default(),
@@ -265,13 +293,28 @@ impl<'a> Simulation<'a> {
     }
 
     fn run_to_end(&mut self) -> Progress {
+        self.begin()?;
+        self.run_while(&|_| true)?;
+        if !self.plan.is_cut {
+            self.check_that_clients_print()?;
+            self.check_own_histories()?;
+        }
+        Ok(())
+    }
+
+    fn begin(&mut self) -> Progress {
         for (index, planned) in self.plan.faults.iter().enumerate() {
             if matches!(planned.fault, Fault::ClockSkew { .. }) {
                 self.begin_planned_fault(index)?;
             }
         }
-        self.start_next_servers()?;
+        self.start_next_servers()
+    }
+
+    /// Handles events for as long as the run has not ended, and `goes_on` holds.
+    fn run_while(&mut self, goes_on: &dyn Fn(&Self) -> bool) -> Progress {
         while !self.has_ended()
+            && goes_on(self)
             && let Some((due, pending)) = self.queue.pop()
         {
             if seedbed_support::interrupt::interrupted() {
@@ -279,10 +322,6 @@ impl<'a> Simulation<'a> {
             }
             self.now = due.time;
             self.handle(pending)?;
-        }
-        if !self.plan.is_cut {
-            self.check_that_clients_print()?;
-            self.check_own_histories()?;
         }
         Ok(())
     }
@@ -295,13 +334,15 @@ impl<'a> Simulation<'a> {
             Pending::Timer { node } => self.serve_interface(node, None),
             Pending::Arrival { node, packet } => self.serve_interface(node, Some(packet)),
             Pending::Call { index } => self.assign_call(index),
+            Pending::Preemption { index } => self.arm_preemption(index),
             Pending::FaultBegins { index } => self.begin_planned_fault(index)?,
             Pending::FaultEnds { index } => self.end_fault(index)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
             Pending::UndoRetry { task } => self.retry_undo(task)?,
             Pending::FinalCallRetry { client } => self.make_final_call(client),
-            Pending::FinalCallTimeout { client } => self.give_up_final_calls(client),
+            Pending::FinalCallTimeout { client } => self.give_up_final_calls(client)?,
+            Pending::ExitTimeout { client } => return Err(self.hang(client, None)),
             Pending::FinalRound => self.begin_rounds(),
             Pending::EndOfLoad if self.plan.is_cut => self.queue.clear(),
             Pending::EndOfLoad => self.begin_recovery(),
@@ -338,6 +379,9 @@ impl<'a> Simulation<'a> {
             if let Some(end) = planned.end {
                 self.schedule(origin + end, Pending::FaultEnds { index });
             }
+        }
+        for (index, planned) in plan.preemptions.iter().enumerate() {
+            self.schedule(origin + planned.time, Pending::Preemption { index });
         }
         for (index, call) in plan.calls.iter().enumerate() {
             self.schedule(origin + call.time, Pending::Call { index });

@@ -32,6 +32,9 @@ pub struct Subject {
     /// Whether faults are aimed at a leader.
     #[serde(default)]
     has_leader: bool,
+    /// The messages of the assertions that must each hold in some run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    required_assertions: Vec<String>,
 }
 
 /// The runs in which something has happened to one node.
@@ -79,7 +82,16 @@ pub struct Statistics {
     /// verdict.
     undone: u64,
     packets: u64,
-    /// The servers that have exited by themselves.
+    /// The number of preemptions that have stopped a thread.
+    #[serde(default)]
+    preemptions: u64,
+    /// Whether the preemptions come from a coverage run that has not followed all code.
+    #[serde(default)]
+    is_coverage_partial: bool,
+    /// For the message of each assertion, the number of runs with a verdict that have tested it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    assertions: BTreeMap<String, u64>,
+    /// The servers that have exited by themselves, and the clients that have left their steps.
     #[serde(default)]
     exited: ByNode,
     /// The servers that have exited cleanly during a fault of the user.
@@ -112,6 +124,11 @@ impl totals::Statistics for Statistics {
         add(&mut self.undone, next.undone);
         add(&mut self.packets, next.packets);
         add(&mut self.aimed, next.aimed);
+        add(&mut self.preemptions, next.preemptions);
+        self.is_coverage_partial |= next.is_coverage_partial;
+        for (message, runs) in next.assertions {
+            add(self.assertions.entry(message).or_default(), runs);
+        }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         self.exited.add(next.exited);
         self.stopped.add(next.stopped);
@@ -138,10 +155,15 @@ impl Summarize for Test {
             name: self.cluster.source.name(),
             set: self.cluster.source.set.clone(),
             has_leader,
+            required_assertions: self.cluster.required_assertions.clone(),
         }
     }
 
-    fn totals(&self, _: &Commands, Trace { plan, run, verdict, .. }: &Trace) -> Totals<Statistics> {
+    fn totals(
+        &self,
+        commands: &Commands,
+        Trace { plan, run, verdict, .. }: &Trace,
+    ) -> Totals<Statistics> {
         let events = || run.events.iter().map(|timed| &timed.event);
         let exits = || {
             events()
@@ -159,7 +181,12 @@ impl Summarize for Test {
                 &mut self.cluster.clients().filter(|client| run.has_stopped_writing(*client)),
             ),
             packets: run.packets,
-            exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
+            is_coverage_partial: plan.preemptions.iter().any(|it| it.preemption.site.is_some())
+                && self.covered(commands).is_ok_and(|covered| covered.is_partial),
+            preemptions: run.preemptions().count() as u64,
+            exited: of_run(
+                &mut exits().filter(|it| matches!(role(it), Role::Server(_) | Role::Client)),
+            ),
             failed_tasks: of_run(&mut exits().filter(|it| matches!(role(it), Role::Tasks))),
             stopped: of_run(&mut events().filter(is_stop).flat_map(Event::nodes)),
             unreached: of_run(&mut run.unreached.iter().copied()),
@@ -177,6 +204,10 @@ impl Summarize for Test {
         };
         run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
         run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
+        for (message, is_tested) in &run.assertions {
+            let runs = totals.evaluated * u64::from(*is_tested);
+            totals.statistics.assertions.insert(message.clone(), runs);
+        }
         for timed in run.events.iter().filter(|_| totals.evaluated > 0) {
             if let Event::DiskChanges { loss, .. } = &timed.event {
                 totals.statistics.undone += (loss.dropped + loss.torn) as u64;
@@ -208,6 +239,14 @@ impl Summarize for Test {
     }
 
     fn missing_evidence(Summary { subject, settings, totals }: &Summary) -> Option<Verdict> {
+        let runs = |message: &String| totals.statistics.assertions.get(message).copied();
+        if let Some(message) = subject.required_assertions.iter().find(|it| runs(it) < Some(1)) {
+            let reason = match runs(message) {
+                Some(_) => format!("the assertion \"{message}\" is never reached, or never true"),
+                None => format!("no node reports an assertion \"{message}\""),
+            };
+            return Some(Verdict::vacuous(Skip::AssertionNeverHolds, reason));
+        }
         let reason = match settings.nemesis.iter().find(|kind| !totals.has_tested(**kind)) {
             _ if subject.has_leader && totals.statistics.aimed == 0 => {
                 "no fault hits the leader: `[leader]` has found none, or only spared ones"
@@ -261,13 +300,26 @@ impl Summarize for Test {
             counts.unable_to_write.notes(|name| format!("the last writes of {name} all fail")),
         );
         notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
+        if counts.is_coverage_partial {
+            notes.push(
+                "a server executes so much code that only a part has preemption points".into(),
+            );
+        }
+        let untested = counts.assertions.iter().filter(|(_, runs)| **runs == 0);
+        let untested = Vec::from_iter(untested.map(|(message, _)| format!("\"{message}\"")));
+        if !untested.is_empty() {
+            notes.push(format!(
+                "these assertions are never reached, or never true: {}",
+                untested.join(", ")
+            ));
+        }
         let is_all_synced = totals.has_tested(Nemesis::PowerLoss) && counts.unsynced == 0;
         notes.extend(totals.notes_on_disks(is_all_synced));
         notes
     }
 
     fn statistics(Summary { totals, .. }: &Summary) -> Vec<String> {
-        let Statistics { unsynced, undone, packets, aimed, .. } = totals.statistics;
+        let Statistics { unsynced, undone, packets, aimed, preemptions, .. } = totals.statistics;
         let mut lines = Vec::new();
         for (name, Outcomes { ok, fail, info }) in &totals.calls {
             lines.push(format!("{name}: {ok} ok, {fail} fail, {info} info"));
@@ -279,6 +331,12 @@ impl Summarize for Test {
         if unsynced > 0 {
             let unsynced = counted(unsynced, "unsynced operation");
             lines.push(format!("power losses undo {undone} of {unsynced}"));
+        }
+        if preemptions > 0 {
+            lines.push(format!("threads are preempted {}", counted(preemptions, "time")));
+        }
+        if let tested @ 1.. = totals.statistics.assertions.values().filter(|it| **it > 0).count() {
+            lines.push(format!("tested: {}", counted(tested, "assertion")));
         }
         let (seconds, packets) =
             (time::in_seconds(totals.microseconds), counted(packets, "packet"));
@@ -304,6 +362,8 @@ impl Summarize for Test {
             "unstopped": totals.statistics.unstopped,
             "unable_to_write": totals.statistics.unable_to_write,
             "failed_commands": totals.statistics.failed_tasks,
+            "preemptions": totals.statistics.preemptions,
+            "assertions": totals.statistics.assertions,
             "packets": totals.statistics.packets,
         });
     }

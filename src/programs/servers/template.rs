@@ -77,3 +77,14 @@ impl Placeholders {
         )
     }
 }
+
+/// The text that [`Placeholders::fill`] turns into `text`.
+pub fn literal(mut text: &str) -> String {
+    let mut escaped = String::new();
+    while let Some(first) = text.chars().next() {
+        let name = placeholder(text);
+        escaped += &name.map_or(first.to_string(), |name| format!("{{{{{name}}}}}"));
+        text = &text[name.map_or(first.len_utf8(), |name| name.len() + 2)..];
+    }
+    escaped
+}

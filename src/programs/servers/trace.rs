@@ -9,6 +9,7 @@ use super::cluster::{Cluster, Source};
 use super::host::{self, Commands};
 use super::revision::Revision;
 use super::run::Run;
+use super::schedules::Share;
 use super::{Test, Trace};
 use crate::harness::limits::Limits;
 use crate::harness::settings::Settings;
@@ -16,11 +17,28 @@ use crate::harness::store::{Format, Saved, Store};
 use crate::harness::summary::Digests;
 use crate::harness::verdict::Outcome;
 
+/// The `#[test]` in which a cluster of `seedbed-cluster` is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    pub package: String,
+    /// The name of the test program.
+    pub target: String,
+    /// The path of the test's function.
+    pub name: String,
+    /// How many clusters the test simulates before this one.
+    pub position: u32,
+    /// For a regression trace, under how many other schedules it has failed when it was kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<Share>,
+}
+
 /// The contents of a trace's file. The trace `T` is borrowed to be written.
 #[derive(Serialize, Deserialize)]
 pub struct File<T> {
     /// The version of the file's format.
     cluster_trace_version: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    test: Option<Origin>,
     /// The cluster file, with its `--set` options.
     file: Source,
     settings: Settings,
@@ -49,6 +67,7 @@ impl Store for Test {
         let nodes = self.cluster.nodes.iter();
         serde_json::to_string_pretty(&File {
             cluster_trace_version: Self::FORMAT.version,
+            test: self.origin.clone(),
             file: self.cluster.source.clone(),
             settings: self.settings.clone(),
             memory_max: self.limits.memory_max,
@@ -62,7 +81,16 @@ impl Store for Test {
 
     fn load(file: File<Trace>) -> Result<Saved<Test>, String> {
         let limits = Limits::stored(file.memory_max, file.cpu_max);
-        let File { file: source, settings, revision, mut environments, digests, trace, .. } = file;
+        let File {
+            file: source,
+            test: origin,
+            settings,
+            revision,
+            mut environments,
+            digests,
+            trace,
+            ..
+        } = file;
         let mut cluster = Cluster::new(source, &settings)?;
         for node in &mut cluster.nodes {
             node.environment.extend(environments.remove(&node.name).unwrap_or_default());
@@ -75,7 +103,7 @@ impl Store for Test {
         {
             return Err("the trace is damaged: a node, call or time in it is out of range".into());
         }
-        let test = Test { revision, ..Test::new(cluster, settings, limits)? };
+        let test = Test { revision, origin, ..Test::new(cluster, settings, limits)? };
         Ok(Saved { test, build: digests, trace })
     }
 

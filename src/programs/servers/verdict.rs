@@ -1,79 +1,13 @@
-//! The verdict on a run: its history goes to the judge.
+//! The verdict on a run: what its calls violate, and whether they have tested enough.
 
 use std::collections::BTreeSet;
 
-use seedbed_judge::recorded::JudgeError;
-use seedbed_support::sorting::CompactSort;
-use serde_json::{Value, json};
-
 use super::Test;
-use super::cluster::{Cluster, Role};
+use super::cluster::Role;
 use super::faults::Fault;
 use super::revision::Revision;
-use super::run::{Call, Event, Run, TimedEvent, Timestamp};
-use crate::harness::judges::{History, Judges};
-use crate::harness::text::excerpt;
+use super::run::{Call, Event, Run, TimedEvent};
 use crate::harness::verdict::{Outcome, Skip, Stop, Verdict, Violation, unavailability};
-
-/// The history of a run, as `seedbed judge` reads it. Its times are microseconds. It lacks the
-/// closing calls, since a write after the final reads would make those reads seem early.
-pub fn history(cluster: &Cluster, run: &Run) -> History {
-    let mut events: Vec<(Timestamp, Option<usize>, Value)> = Vec::new();
-    for (index, call) in run.calls[..run.closing_calls(cluster)].iter().enumerate() {
-        let mut event = call.request.clone();
-        (event["process"], event["type"]) = (call.process.into(), "invoke".into());
-        events.push((call.invoked, Some(index), event.clone()));
-        let Some(end) = &call.end else { continue };
-        event["type"] = match end.outcome {
-            Outcome::Ok => "ok",
-            Outcome::Unknown if !call.is_read() => "info",
-            Outcome::Unknown | Outcome::Failed => "fail",
-        }
-        .into();
-        for (field, value) in end.response.as_object().into_iter().flatten() {
-            if end.outcome == Outcome::Ok && !["f", "key"].contains(&field.as_str()) {
-                event[field] = value.clone();
-            }
-        }
-        events.push((end.timestamp, Some(index), event));
-    }
-    for timed in &run.events {
-        let name = match &timed.event {
-            Event::FaultBegins(fault) => Some(fault.description(cluster)),
-            Event::FaultEnds(fault) => fault.ending(cluster),
-            Event::FinalPhase => Some("quiescence".to_owned()),
-            _ => None,
-        };
-        let event = name.map(|name| json!({ "process": "nemesis", "type": "info", "f": name }));
-        events.extend(event.map(|event| (timed.timestamp, None, event)));
-    }
-    events.compact_sort_by_key(|(timestamp, ..)| timestamp.position);
-    let calls = events.iter().map(|(_, call, _)| *call).collect();
-    let lines = events.into_iter().map(|(timestamp, _, mut event)| {
-        event["time"] = timestamp.time.into();
-        format!("{event}\n")
-    });
-    History { text: lines.collect(), calls }
-}
-
-/// The judges that a cluster's file names.
-pub fn judges(cluster: &Cluster) -> Judges<'_> {
-    let models = cluster.models.iter().map(String::as_str).collect();
-    Judges { object: &cluster.object, models, nil_reads: None }
-}
-
-/// Refuses an object or a model that the judge does not have, before any run.
-pub fn validate(cluster: &Cluster) -> Result<(), String> {
-    if cluster.models.iter().any(|model| model == "all") {
-        return Err(cluster.source.error("`model` must name what the system promises".into()));
-    }
-    match judges(cluster).judgement(&History::default())? {
-        Err(error @ (JudgeError::UnknownObject(..) | JudgeError::UnknownModel(..))) => {
-            Err(cluster.source.error(error.to_string()))
-        }
-        _ => Ok(()),
-    }
-}
 
 /// Judges a run. Fails if it could not be made or judged for a reason outside the servers.
 pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String> {
@@ -108,7 +42,14 @@ fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
     let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
     let unavailable = unavailability(&of_load, test.settings.availability, "calls");
     let verdict = match run.calls.iter().any(|call| call.outcome() == Outcome::Ok) {
-        true => of_history(test, run)?,
+        #[cfg(feature = "judge")]
+        true if let Some(judges) = super::history::judges(&test.cluster) => {
+            super::history::verdict(&judges, &test.cluster, run)?
+        }
+        true => Verdict::Holds,
+        false if test.cluster.object.is_none() => {
+            Verdict::vacuous(Skip::NoRequestSucceeds, "no step reports that it is ok")
+        }
         false => Verdict::vacuous(Skip::NoRequestSucceeds, "no call succeeds"),
     };
     Ok(match verdict {
@@ -143,9 +84,19 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
     let has_final_read = run.calls.iter().any(|call| is_read(call) && call.has_succeeded());
     let kind = Skip::NoFinalReadSucceeds;
     // A shrunk run may end before its final calls, which only some objects need for a verdict.
-    let is_due = test.workload.as_ref().is_some_and(|workload| workload.final_read().is_some())
-        || run.events.iter().any(|timed| timed.event == Event::FinalPhase);
-    (is_due && !has_final_read).then(|| Verdict::vacuous(kind, kind.to_string()))
+    let is_due = match test.cluster.object {
+        Some(_) => {
+            test.workload.as_ref().is_some_and(|workload| workload.final_read().is_some())
+                || run.events.iter().any(|timed| timed.event == Event::FinalPhase)
+        }
+        // Clients that take steps may all have exited before.
+        None => run.calls.iter().any(Call::is_final),
+    };
+    let reason = match test.cluster.object {
+        Some(_) => kind.to_string(),
+        None => "no step after the recovery reports that it is ok".to_owned(),
+    };
+    (is_due && !has_final_read).then(|| Verdict::vacuous(kind, reason))
 }
 
 /// The verdict *vacuous* if a run that violates nothing has not tested enough for a pass.
@@ -188,12 +139,4 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     let missing =
         functions.into_iter().find(|name| !successes().any(|it| it.function() == *name))?;
     Some(Verdict::vacuous(Skip::TypeNeverSucceeds, format!("no `{missing}` succeeds")))
-}
-
-fn of_history(test: &Test, run: &Run) -> Result<Verdict, String> {
-    let history = history(&test.cluster, run);
-    judges(&test.cluster).verdict(&history)?.map_err(|error| {
-        let line = history.text.lines().nth(error.line.saturating_sub(1)).unwrap_or_default();
-        format!("a client's event can't be judged: {}\n  {}", error.reason, excerpt(line, 300))
-    })
 }

@@ -1,22 +1,15 @@
 //! The operations that clients are asked to make on each object, in the form of a history's events.
 
+#[cfg(feature = "judge")]
+mod load;
+
 use std::collections::BTreeSet;
 
-use seedbed_judge::workload::Kind as Objects;
 use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
-use crate::harness::random::Random;
 use crate::harness::settings::Settings;
-use crate::harness::transactions::Transactions;
-
-/// On average, one in `READ_ONE_IN` calls on a set or a counter is a read.
-const READ_ONE_IN: u64 = 8;
-
-/// On average, one in `RELEASE_ONE_IN` planned calls on a lock is a `release`. So other clients try
-/// to acquire the lock while it is held.
-const RELEASE_ONE_IN: u64 = 4;
 
 /// A family of objects whose calls are drawn in the same way.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,6 +24,15 @@ enum Kind {
     Lock,
     UniqueIds,
     Transactions(Objects),
+    /// No object: a call only tells a client when to take its next step.
+    Steps,
+}
+
+/// What the keys of transactions stand for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Objects {
+    ListAppend,
+    RwRegister,
 }
 
 /// The objects that have a workload: the name, the family and the operations of each.
@@ -112,6 +114,9 @@ impl Workload {
     /// the object has no workload, or `operations` does not fit it.
     pub fn of(cluster: &Cluster) -> Result<Option<Workload>, String> {
         let Cluster { object, operations, .. } = cluster;
+        let Some(object) = object else {
+            return Ok(Some(Workload { kind: Kind::Steps, all: &["step"], chosen: vec!["step"] }));
+        };
         if cluster.driven_clients().next().is_none() {
             let unused = "`operations` has no effect, since all clients have `own-history`";
             return operations.as_ref().map_or(Ok(None), |_| Err(unused.into()));
@@ -202,6 +207,9 @@ impl Workload {
             Kind::UniqueIds => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "generate", "final": true }))])]
             }
+            Kind::Steps => {
+                vec![each(vec![FinalCall::Request(json!({ "f": "step", "final": true }))])]
+            }
             Kind::Queue => {
                 let calls = vec![whole.unwrap_or(FinalCall::DequeueAll)];
                 vec![each(vec![FinalCall::Enqueue]), Round { callers: Callers::One, calls }]
@@ -256,44 +264,17 @@ impl Workload {
         }
     }
 
-    /// The endless sequence of a seed's calls. The holder of a lock is filled in when its call is
-    /// made.
-    pub fn calls(&self, settings: &Settings, seed: u64) -> impl Iterator<Item = Value> {
-        let kind = if let Kind::Transactions(kind) = self.kind { Some(kind) } else { None };
-        let mut transactions = Transactions::new(kind, settings, seed);
-        let mut random = Random::new(seed, "functions");
-        (1_u64..).map(move |number| match self.kind {
-            Kind::Strings | Kind::Registers => self.access(transactions.draw_access(), &mut random),
-            Kind::Set | Kind::Counter
-                if self.chosen.contains(&"read") && random.one_in(READ_ONE_IN) =>
-            {
-                json!({ "f": "read" })
-            }
-            Kind::Set => json!({ "f": "add", "value": number }),
-            Kind::Counter => json!({ "f": "add", "value": 1 + random.below(5) }),
-            Kind::Queue if random.one_in(2) => json!({ "f": "dequeue" }),
-            Kind::Queue => json!({ "f": "enqueue", "value": number }),
-            Kind::Lock if random.one_in(RELEASE_ONE_IN) => json!({ "f": "release" }),
-            Kind::Lock => json!({ "f": "acquire" }),
-            Kind::UniqueIds => json!({ "f": "generate" }),
-            Kind::Transactions(_) => json!({ "f": "txn", "value": transactions.draw() }),
-        })
-    }
-
-    /// The call that reads `key`, or writes `value` to it. The values of a key count from 1, and a
-    /// `cas` expects the value before its own, unless the simulation substitutes a more recent one.
-    fn access(&self, (key, value): (u64, Option<u64>), random: &mut Random) -> Value {
-        let key = format!("k{key}");
-        let typed = |value: u64| match self.kind {
-            Kind::Strings => json!(value.to_string()),
-            _ => json!(value),
-        };
-        match value {
-            None => json!({ "f": "read", "key": key }),
-            Some(value) if value > 1 && self.chosen.contains(&"cas") && random.one_in(2) => {
-                json!({ "f": "cas", "key": key, "value": [typed(value - 1), typed(value)] })
-            }
-            Some(value) => json!({ "f": "write", "key": key, "value": typed(value) }),
+    /// The endless sequence of a seed's calls.
+    #[cfg_attr(not(feature = "judge"), expect(unused_variables))]
+    pub fn calls<'a>(
+        &'a self,
+        settings: &'a Settings,
+        seed: u64,
+    ) -> Box<dyn Iterator<Item = Value> + 'a> {
+        match self.kind {
+            #[cfg(feature = "judge")]
+            kind if kind != Kind::Steps => Box::new(self.calls_of_object(settings, seed)),
+            _ => Box::new(std::iter::repeat(json!({ "f": "step" }))),
         }
     }
 }

@@ -3,6 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use seedbed_support::text::without_bom;
+
 use crate::report::regressions;
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
@@ -18,7 +20,7 @@ impl TestScenarios<'_> {
     /// If the file is not a trace.
     pub fn assign_requested(&self) -> Option<PathBuf> {
         let Keep::File(path) = requested::keep() else { return None };
-        let source = self.package.existing(&path);
+        let source = Some(self.package.existing(&path)).filter(|it| !is_of_cluster(it))?;
         let file = Trace::read(&source).unwrap_or_else(|wrong| {
             panic!("SEEDBED_KEEP must be 1, or the path of a trace file: {wrong}")
         });
@@ -78,4 +80,12 @@ fn with_current_calls(scenario: &AnyScenario, mut file: Trace) -> Trace {
 
 pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
     same_file::is_same_file(one, other).unwrap_or(false)
+}
+
+/// Whether a file is the trace of a cluster, which a test of `seedbed-cluster` replays.
+pub(super) fn is_of_cluster(path: &Path) -> bool {
+    // A pipe can be read only once.
+    let text = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
+    let json = serde_json::from_str::<serde_json::Value>(without_bom(&text.unwrap_or_default()));
+    json.is_ok_and(|json| json.get("cluster_trace_version").is_some())
 }

@@ -22,7 +22,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
 
-use super::assignment::is_same_file;
+use super::assignment::{is_of_cluster, is_same_file};
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::{requested, test_state};
@@ -89,7 +89,8 @@ impl<'a> TestScenarios<'a> {
     /// # Panics
     /// If the file is not a trace.
     pub fn requested_replay(&self) -> Option<(&'a AnyScenario, PathBuf, Trace)> {
-        let path = self.package.existing(&requested::replay()?);
+        let path =
+            Some(self.package.existing(&requested::replay()?)).filter(|it| !is_of_cluster(it))?;
         let file = Trace::read(&path).unwrap_or_else(|wrong| panic!("SEEDBED_REPLAY: {wrong}"));
         let found = self.named(&file).or_else(|| match self.relation(&path, &file) {
             Relation::Own(owner) if owner.position == self.position => self.successor(&file),
@@ -168,6 +169,9 @@ impl<'a> TestScenarios<'a> {
     fn unreadable(&self, path: &Path, error: &BadTrace) -> Claim<'a> {
         let text = std::fs::read_to_string(path).unwrap_or_default();
         let json = serde_json::from_str::<serde_json::Value>(without_bom(&text));
+        if is_of_cluster(path) {
+            return Claim::Foreign;
+        }
         let is_other_kind = json.is_ok_and(|json| json.get("scenario").is_none());
         if is_other_kind && path.parent() != Some(&self.corpus) {
             return Claim::Unclaimed;

@@ -15,6 +15,7 @@ use seedbed::world::verify::Violation;
 
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::name_of;
+use crate::harness::switches;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::time::{self, MILLISECOND};
 use crate::maelstrom::message::Address;
@@ -23,7 +24,6 @@ use crate::maelstrom::show::cards;
 use crate::maelstrom::show::folding;
 use crate::maelstrom::show::headline;
 use crate::maelstrom::show::listing;
-use crate::maelstrom::show::switches;
 use crate::maelstrom::{Test, Trace};
 
 /// The address of each lane of a diagram, in ascending order: all nodes, and the services in use.
@@ -61,7 +61,7 @@ pub fn of(test: &Test, trace: &Trace) -> ExternalRun {
     drawn.names = lanes.0.iter().map(name).collect();
     drawn.remarks.push(Vec::new());
     for (step, lines) in run.steps.iter().zip(&logged) {
-        drawn.remarks.push([switches::lines(step), listing::stderr(lines)].concat());
+        drawn.remarks.push([switches::lines(&step.switches), listing::stderr(lines)].concat());
     }
     drawn.fields.push(Vec::new());
     drawn.fields.extend(cards::fields(test, trace, &logged));

@@ -9,13 +9,13 @@ use serde_json::value::RawValue;
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::Names;
 use crate::harness::show::Selection;
+use crate::harness::switches;
 use crate::harness::text::excerpt;
 use crate::harness::time;
 use crate::harness::verdict::{Outcome, Violation};
 use crate::maelstrom::message::Address;
 use crate::maelstrom::run::{Call, Event, MessageId, Run, Step};
 use crate::maelstrom::show::folding;
-use crate::maelstrom::show::switches;
 
 /// The number of last steps that a listing has without `--full`.
 const STEPS_MAX: usize = 100;
@@ -203,7 +203,7 @@ pub fn steps(
             false => folding::own_lines(run, index),
         };
         routine += step.stderr.lines().count() - logged.len();
-        for mut details in [switches::lines(step), sent(run, index), stderr(&logged)] {
+        for mut details in [switches::lines(&step.switches), sent(run, index), stderr(&logged)] {
             if details.len() > most {
                 let rest = details.split_off(most - 1);
                 details.push(format!("… {}", counted(rest.len(), "more line")));
@@ -231,7 +231,7 @@ pub fn difference(first: &Run, second: &Run) -> Option<Vec<String>> {
             let sent = step.sent.iter();
             lines.extend(sent.map(|sent| format!("to {}: {}", run.names.of(sent.dest), sent.body)));
             lines.extend(stderr(&Vec::from_iter(step.stderr.lines())));
-            lines.extend(switches::lines(step));
+            lines.extend(switches::lines(&step.switches));
         }
         lines
     });

@@ -5,7 +5,6 @@ pub mod diagram;
 mod folding;
 mod headline;
 pub mod listing;
-mod switches;
 
 use seedbed_support::plural::counted;
 

@@ -8,9 +8,10 @@
 //! of single steps would cost thousands.
 
 use super::{Phase, Simulation};
+use crate::harness::preemptions::PreemptionPoints;
 use crate::maelstrom::Test;
 use crate::maelstrom::host::{COVERED_NODES, Mode};
-use crate::maelstrom::interleaving::{Interleaving, PreemptionPoints};
+use crate::maelstrom::interleaving::Interleaving;
 use crate::maelstrom::plan::Plan;
 use crate::maelstrom::program::Program;
 

@@ -209,6 +209,13 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
                 let class = if run.failed_node == Some(*node) { "core" } else { "failed" };
                 timeline.rectangle(class, &(begin..begin), [top, LANE], how);
             }
+            Event::Panic { node, .. } | Event::AssertionFails { node, .. }
+                if timeline.period.contains(&begin) =>
+            {
+                let Some(top) = timeline.y(Some(*node)) else { continue };
+                let text = listing::event(cluster, &timed.event).unwrap_or_default();
+                timeline.rectangle("core", &(begin..begin), [top, LANE], &text);
+            }
             _ => {}
         }
     }

@@ -29,7 +29,7 @@ pub struct Client {
     /// The requests that wait until the client is idle.
     pub backlog: VecDeque<Value>,
     /// Whether the client has printed any event.
-    has_printed: bool,
+    pub has_printed: bool,
     /// Whether an `acquire` of the client may have succeeded since its last successful `release`.
     pub may_hold_lock: bool,
     /// Whether the client's latest call is a `release` that has failed.
@@ -254,7 +254,8 @@ impl Simulation<'_> {
         let is_silent = |node: &&usize| {
             let has_work =
                 !self.is_driven(**node) || self.run.calls.iter().any(|it| it.client == **node);
-            has_work && !self.clients[*node].has_printed
+            // A closure that takes no step makes the run vacuous.
+            has_work && !self.clients[*node].has_printed && !self.cluster.nodes[**node].is_closure
         };
         let is_excused =
             self.clients.values().any(|client| client.has_printed) && !self.plan.faults.is_empty();

@@ -8,9 +8,8 @@ use serde_json::{Value, json};
 use super::{Due, POLL_INTERVAL, Pending, Phase, Progress, Simulation};
 use crate::harness::time::{SECOND, Time};
 use crate::harness::verdict::Outcome;
-use crate::servers::recovery::FINAL_CALL_TIMEOUT;
 use crate::servers::revision::Revision;
-use crate::servers::run::Call;
+use crate::servers::run::{Call, Event};
 use crate::servers::workload::{Callers, FinalCall};
 
 /// The time after which a final call that is not served is made again.
@@ -28,6 +27,8 @@ struct Turn {
     dequeued: usize,
     /// The scheduled event at which the client gives up.
     timeout: Due,
+    /// Whether the client has got more time, so that its open call can end.
+    is_extended: bool,
 }
 
 /// A round that is yet to begin.
@@ -46,11 +47,13 @@ pub struct FinalCalls {
     /// The turn of each client that is still busy with the current round.
     turns: BTreeMap<usize, Turn>,
     given_up: BTreeSet<usize>,
+    /// The self-checking clients whose input has ended, each with the event by which it must exit.
+    exits: BTreeMap<usize, Due>,
 }
 
 impl FinalCalls {
     pub fn are_done(&self) -> bool {
-        self.turns.is_empty() && self.rounds.is_empty()
+        self.turns.is_empty() && self.rounds.is_empty() && self.exits.is_empty()
     }
 
     pub fn has_given_up(&self, client: usize) -> bool {
@@ -59,7 +62,8 @@ impl FinalCalls {
 }
 
 impl Simulation<'_> {
-    /// Begins the final calls. A client that is still busy is restarted first.
+    /// Begins the final calls. A client that is still busy is restarted first, unless it is
+    /// self-checking: that would forget what it knows.
     pub(super) fn begin_final_calls(&mut self) -> Progress {
         let Some(workload) = &self.test.workload else { return Ok(()) };
         self.clients.values_mut().for_each(|client| client.backlog.clear());
@@ -68,7 +72,7 @@ impl Simulation<'_> {
         let has_rounds = self.test.revision >= Revision::Recovery;
         let count = if has_rounds { usize::MAX } else { workload.final_readers() };
         for &node in clients.iter().take(count) {
-            if !self.client(node).open.is_empty() {
+            if !self.client(node).open.is_empty() && !self.cluster.is_self_checking(node) {
                 self.kill(node);
                 self.start(node)?;
             }
@@ -99,7 +103,9 @@ impl Simulation<'_> {
         while self.final_calls.turns.is_empty()
             && let Some(Round { mut clients, count, calls }) = self.final_calls.rounds.pop_front()
         {
-            clients.retain(|client| !self.final_calls.given_up.contains(client));
+            clients.retain(|client| {
+                !self.final_calls.has_given_up(*client) && !self.machines[*client].has_left
+            });
             if matches!(calls[..], [FinalCall::Write { .. }]) && !self.may_write_last() {
                 let has_time =
                     matches!(self.phase, Phase::Ending { deadline } if self.now < deadline);
@@ -111,15 +117,52 @@ impl Simulation<'_> {
                 continue;
             }
             for client in clients.into_iter().take(count) {
-                let timeout = self
-                    .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
-                let turn = Turn { calls: calls.clone().into(), failures: 0, dequeued: 0, timeout };
+                let timeout = self.schedule(
+                    self.now + self.cluster.step_timeout,
+                    Pending::FinalCallTimeout { client },
+                );
+                let calls = calls.clone().into();
+                let turn = Turn { calls, failures: 0, dequeued: 0, timeout, is_extended: false };
                 self.final_calls.turns.insert(client, turn);
                 self.schedule(self.now, Pending::FinalCallRetry { client });
             }
         }
         if self.final_calls.turns.is_empty() {
             self.excuse_unserved_clients();
+            self.end_inputs();
+        }
+    }
+
+    /// Ends the input of each self-checking client, which then makes its last checks.
+    fn end_inputs(&mut self) {
+        for &client in self.plan.clients.iter().filter(|it| self.cluster.is_self_checking(**it)) {
+            if let Some(process) = &mut self.machines[client].process
+                && !self.final_calls.exits.contains_key(&client)
+            {
+                process.end_input();
+                self.record(Event::InputEnds { node: client });
+                self.wake_by(client, self.now);
+                let deadline = self.now + self.cluster.step_timeout;
+                let timeout = self.schedule(deadline, Pending::ExitTimeout { client });
+                self.final_calls.exits.insert(client, timeout);
+            }
+        }
+    }
+
+    /// Notes that a self-checking client has exited with 0. The run records that only if the
+    /// client has left before the end of its input.
+    pub(super) fn note_exit_of_client(&mut self, client: usize) {
+        self.machines[client].has_left = true;
+        self.client(client).backlog.clear();
+        let timeout = self.final_calls.exits.remove(&client);
+        self.queue.cancel(timeout);
+        if timeout.is_none() {
+            let how = "exits before its last step".to_owned();
+            self.record(Event::Exit { node: client, how, is_requested: false });
+        }
+        if let Some(turn) = self.final_calls.turns.remove(&client) {
+            self.queue.cancel(Some(turn.timeout));
+            self.begin_rounds();
         }
     }
 
@@ -238,9 +281,10 @@ impl Simulation<'_> {
             time = self.now;
             if !matches!(served, Some(FinalCall::Release | FinalCall::Enqueue)) {
                 self.queue.cancel(Some(turn.timeout));
-                turn.timeout = self
-                    .queue
-                    .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
+                turn.timeout = self.queue.schedule(
+                    self.now + self.cluster.step_timeout,
+                    Pending::FinalCallTimeout { client },
+                );
             }
             if let Some(FinalCall::Write { key }) = served {
                 for (caller, turn) in &mut self.final_calls.turns {
@@ -254,11 +298,25 @@ impl Simulation<'_> {
         self.now
     }
 
-    /// Ends the final calls of `client`, because one has not been served in time.
-    pub(super) fn give_up_final_calls(&mut self, client: usize) {
+    /// Ends the final calls of `client`, because one has not been served in time. Ends the run if a
+    /// call of a self-checking client has been open for all that time.
+    pub(super) fn give_up_final_calls(&mut self, client: usize) -> Progress {
+        let open = self.client(client).open.values().next().copied();
+        if let Some(call) = open.filter(|_| self.cluster.is_self_checking(client)) {
+            let deadline = self.run.calls[call].invoked.time + self.cluster.step_timeout;
+            if deadline <= self.now {
+                return Err(self.hang(client, Some(call)));
+            } else if let Some(turn) = self.final_calls.turns.get_mut(&client)
+                && !std::mem::replace(&mut turn.is_extended, true)
+            {
+                turn.timeout = self.queue.schedule(deadline, Pending::FinalCallTimeout { client });
+                return Ok(());
+            }
+        }
         if self.final_calls.turns.remove(&client).is_some_and(|turn| turn.calls.is_empty()) {
             // Another client's write has ended the round.
-            return self.begin_rounds();
+            self.begin_rounds();
+            return Ok(());
         }
         self.final_calls.given_up.insert(client);
         self.client(client).backlog.clear();
@@ -266,6 +324,7 @@ impl Simulation<'_> {
         // A late answer to an open read might show the final write.
         self.kill(client);
         self.begin_rounds();
+        Ok(())
     }
 
     /// Forgets the clients that have given up because their server is down for good.

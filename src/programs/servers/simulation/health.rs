@@ -16,6 +16,9 @@ use crate::servers::run::Event;
 /// The property that a restarted server gets ready again.
 const RECOVERS: &str = "servers get ready after a restart";
 
+/// The property that a self-checking client exits with 0.
+const CHECKS_PASS: &str = "clients exit with 0";
+
 /// The end of the reason of a run that the supervisor may have spoilt.
 const SUPERVISOR_LIMIT: &str = "That may be a limit of the supervisor";
 
@@ -124,6 +127,15 @@ impl Simulation<'_> {
         self.machines[node].is_asked_to_stop = false;
         if matches!(definition.role, Role::Tasks) && !failure.is_supervisor_limit() {
             return self.end_task(node, Some(failure));
+        } else if definition.is_closure && !self.machines[node].has_closure_begun {
+            let description = format!(
+                "{how} before its closure begins. Each node runs the test's body again, in a folder \
+                 of its own and without the test's variables, and must get to the same cluster"
+            );
+            return Err(self.unusable(node, &description));
+        } else if self.cluster.is_self_checking(node) && *failure == Failure::Exited(0) {
+            self.note_exit_of_client(node);
+            return Ok(());
         }
         let may_stop = self.machines[node].may_stop_until >= Some(self.now);
         let is_requested = is_clean(failure) && (may_stop || self.awaits_undo(node));
@@ -165,6 +177,17 @@ impl Simulation<'_> {
                         self.violation(STAYS_UP, node, &(how + advice_on_start(failure)))
                     }
                     Role::Server(_) => self.violation(STAYS_UP, node, &how),
+                    // A client that fails before its first answer is probably wrong itself.
+                    _ if self.cluster.is_self_checking(node)
+                        && (definition.is_closure || self.clients[&node].has_printed) =>
+                    {
+                        let is_limit = failure.is_resource_limit();
+                        self.violation(
+                            if is_limit { WITHIN_LIMITS } else { CHECKS_PASS },
+                            node,
+                            &how,
+                        )
+                    }
                     _ => self.unusable(node, &format!("is a client, and {how}")),
                 });
             }
@@ -230,7 +253,8 @@ impl Simulation<'_> {
         ))
     }
 
-    fn violation(&mut self, property: &str, node: usize, description: &str) -> Stop {
+    /// The `Stop` for a violation of `property`, in which `node` does what `description` says.
+    pub(super) fn violation(&mut self, property: &str, node: usize, description: &str) -> Stop {
         self.run.failed_node = Some(node);
         let (name, denials) =
             (self.cluster.name_of(node), host::denials(self.recent_denials(node)));

@@ -13,6 +13,7 @@ use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::time::{NANOSECONDS, Time};
 use crate::servers::faults::Fault;
+use crate::servers::plan::Plan;
 use crate::servers::revision::Revision;
 use crate::servers::run::Event;
 use crate::servers::targets::Link;
@@ -20,6 +21,10 @@ use crate::servers::targets::Link;
 /// The time from the arrival of a packet until its program is woken. The program takes the packets
 /// that arrive meanwhile in the same step.
 const WAKE_DELAY: Time = 50;
+
+/// The `WAKE_DELAY` of a node that has just got a preemption. The requests of a burst arrive within
+/// that time, so their handlers overlap.
+const BATCH: Time = 300;
 
 /// The time by which a segment that is held back arrives after the one before it. The receiver has
 /// read that one by then.
@@ -40,6 +45,7 @@ struct State {
 pub struct Links<'a> {
     settings: &'a Settings,
     seed: u64,
+    mean_latency: Time,
     /// The random numbers by which segments are cut and held back, if they are.
     cuts: Option<Random>,
     /// The state of each link that has carried a packet.
@@ -47,9 +53,11 @@ pub struct Links<'a> {
 }
 
 impl<'a> Links<'a> {
-    pub fn new(test: &'a Test, seed: u64) -> Links<'a> {
+    pub fn new(test: &'a Test, plan: &Plan) -> Links<'a> {
+        let (settings, seed) = (&test.settings, plan.seed);
+        let mean_latency = plan.latency.unwrap_or(settings.mean_latency());
         let cuts = (test.revision >= Revision::Recovery).then(|| Random::new(seed, "segments"));
-        Links { settings: &test.settings, seed, cuts, states: BTreeMap::new() }
+        Links { settings, seed, mean_latency, cuts, states: BTreeMap::new() }
     }
 
     /// Cuts a large TCP segment at a multiple of the segment size, or leaves it whole. Returns the
@@ -73,8 +81,8 @@ impl<'a> Links<'a> {
         let random = || Random::new(self.seed, link.map(|it| it as u64));
         let new = || State { random: random(), last_segment: 0, last_data: None };
         let State { random, last_segment, last_data } = self.states.entry(link).or_insert_with(new);
-        let mean = self.settings.mean_latency();
-        let mut arrival = sent + latency::draw(self.settings.latency_dist, mean, random);
+        let mut arrival =
+            sent + latency::draw(self.settings.latency_dist, self.mean_latency, random);
         if matches!(packet.payload, Payload::Tcp { .. }) {
             arrival = arrival.max(*last_segment);
             if let Some(cuts) = self.cuts.as_mut().filter(|_| !packet.data().is_empty()) {
@@ -118,7 +126,9 @@ impl Simulation<'_> {
             self.send(node, self.now.max(time / NANOSECONDS), packet);
         }
         if interface.has_pending_events() {
-            self.wake_by(node, self.now + WAKE_DELAY);
+            let delay =
+                if self.now < self.machines[node].batches_until { BATCH } else { WAKE_DELAY };
+            self.wake_by(node, self.now + delay);
         }
         let next = interface.next_timer().map(|time| time.div_ceil(NANOSECONDS));
         if self.machines[node].timer.map(|due| due.time) != next {

@@ -15,6 +15,7 @@ use super::{Due, Pending, Progress, Simulation, Stop, Test};
 use crate::harness::random::Random;
 use crate::harness::settings::Nemesis;
 use crate::harness::time::{MILLISECOND, NANOSECONDS, SECOND, Time};
+use crate::servers::assertions;
 use crate::servers::cluster::Role;
 use crate::servers::faults::Fault;
 use crate::servers::file::FileSystem;
@@ -76,6 +77,12 @@ pub struct Machine {
     pub has_logged_readiness: bool,
     /// The scheduled event by which the server must be ready; `None` unless it is yet to get ready.
     pub ready_timeout: Option<Due>,
+    /// Whether the running closure has reported its start. Its earlier output is that of libtest.
+    pub has_closure_begun: bool,
+    /// The file for the node's assertions; `None` in the revision that has none.
+    pub assertions: Option<assertions::Output>,
+    /// The time up to which the node waits for further packets before it takes a step.
+    pub batches_until: Time,
     /// The scheduled event at which the node takes its next step.
     wake: Option<Due>,
     /// The scheduled event at which the next timer of the node's TCP is due.
@@ -120,7 +127,11 @@ impl Machine {
             disk = disk.with_directory(&folder.with_file_name(host::TMP))?;
         }
         let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
+        let has_assertions = test.revision >= Revision::Recovery;
         Ok(Machine {
+            assertions: has_assertions.then(|| assertions::Output::create(&folder)).transpose()?,
+            has_closure_begun: false,
+            batches_until: 0,
             process: None,
             interface: None,
             boot: Some(boot),
@@ -219,6 +230,8 @@ impl Simulation<'_> {
         };
         let unusable =
             |error| Stop::Unusable(format!("{} can't be started: {error}", definition.name));
+        machine.assertions.iter_mut().try_for_each(assertions::Output::clear).map_err(unusable)?;
+        machine.has_closure_begun = false;
         machine.process = Some(self.tracer.spawn_with(&launch, devices).map_err(unusable)?);
         machine.starts += 1;
         (machine.started, machine.is_reached, machine.last_harmless_denial) =
@@ -271,7 +284,11 @@ impl Simulation<'_> {
         let machine = &mut self.machines[node];
         machine.wake = None;
         let Some(process) = machine.process.as_mut().filter(|_| is_running) else { return Ok(()) };
-        let output = process.step(self.now * NANOSECONDS);
+        let coverage = self.coverage.get_mut(&self.cluster.nodes[node].group);
+        let output = match coverage.filter(|_| self.cluster.preempted_nodes().contains(&node)) {
+            Some(coverage) => process.step_with_coverage(self.now * NANOSECONDS, coverage),
+            None => process.step(self.now * NANOSECONDS),
+        };
         (machine.unsupported_call, machine.denials) = (output.unsupported_call, output.denials);
         if self.test.revision >= Revision::Recovery && !output.refused_calls.is_empty() {
             let names = output.refused_calls.into_iter().map(str::to_owned);
@@ -282,9 +299,12 @@ impl Simulation<'_> {
             (self.now, node as u64, &output.stdout, &output.stderr).hash(&mut self.digest);
         }
         self.log_text(node, &output.stderr);
+        self.record_preemptions(node, output.switches);
+        self.take_assertions(node)?;
         for line in output.stdout {
             self.recorded_bytes += line.len();
             match self.cluster.nodes[node].role {
+                _ if self.take_report(node, &line)? => {}
                 Role::Server(_) => self.log_line(node, &line),
                 Role::Tasks => {
                     self.log_line(node, &line);

@@ -188,6 +188,9 @@ pub struct New {
     /// Creates a host for an existing sans-IO library, instead of a protocol of your own
     #[arg(long)]
     pub library: bool,
+    /// Creates an axum service with a bug, and a test that runs it unchanged under faults
+    #[arg(long, conflicts_with = "library")]
+    pub service: bool,
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! `seedbed new`: a crate with a first protocol, a broken variant of it, its test and its CI.
+//! `seedbed new`: a crate with a first protocol, library or service, its test and its CI.
 
 mod origin;
 
@@ -10,12 +10,12 @@ use origin::Origin;
 
 /// The files of a new crate. `{name}` stands for its name, `{crate}` for its name in Rust,
 /// `{seedbed}` for where seedbed comes from, and `{others}` for what others need instead.
-const FILES: [(&str, &str); 4] = [
-    ("Cargo.toml", include_str!("Cargo.toml.txt")),
-    (".gitignore", "/target\n"),
-    ("src/main.rs", include_str!("main.rs.txt")),
-    (".github/workflows/test.yml", include_str!("test.yml.txt")),
-];
+const FILES: &[(&str, &str)] =
+    &[(".gitignore", "/target\n"), (".github/workflows/test.yml", include_str!("test.yml.txt"))];
+
+/// The further files of a crate with scenarios.
+const SCENARIO_FILES: &[(&str, &str)] =
+    &[("Cargo.toml", include_str!("Cargo.toml.txt")), ("src/main.rs", include_str!("main.rs.txt"))];
 
 /// The further files of a crate with a protocol of its own.
 const PROTOCOL_FILES: &[(&str, &str)] =
@@ -26,6 +26,13 @@ const LIBRARY_FILES: &[(&str, &str)] = &[
     ("src/lib.rs", include_str!("library/lib.rs.txt")),
     ("src/stand_in.rs", include_str!("library/stand_in.rs.txt")),
     ("tests/scenarios.rs", include_str!("library/scenarios.rs.txt")),
+];
+
+/// The further files of a crate with a service.
+const SERVICE_FILES: &[(&str, &str)] = &[
+    ("Cargo.toml", include_str!("service/Cargo.toml.txt")),
+    ("src/lib.rs", include_str!("../../../../examples/service/lib.rs")),
+    ("tests/deposits.rs", include_str!("../../../../examples/service/deposits.rs")),
 ];
 
 /// Rust's keywords, and crates that are there already.
@@ -49,17 +56,34 @@ pub fn new(options: &New) -> Status {
         return Err(UsageError(format!("{} exists already", folder.display())));
     }
     let origin = Origin::find();
+    let dependency = match &origin {
+        Origin::Folder(root) if options.service => {
+            Origin::Folder(format!("{root}/src/cluster")).dependency()
+        }
+        _ => origin.dependency(),
+    };
     let fill = |text: &str| {
-        let text = text.replace("{seedbed}", &origin.dependency()).replace("{name}", name);
-        let text = text.replace("{others}", &for_others(&origin));
+        let text = text.replace("{seedbed}", &dependency).replace("{name}", name);
+        let paths = if options.service { "the path" } else { "both paths" };
+        let text = text.replace("{others}", &for_others(&origin, paths));
         text.replace("{crate}", &name.replace('-', "_"))
     };
-    let (further, contents) = match options.library {
-        true => (LIBRARY_FILES, "a host in src/lib.rs, for the library in src/stand_in.rs"),
-        false => (PROTOCOL_FILES, "a protocol in src/lib.rs, and its test in tests/token.rs"),
+    let (parts, contents): (&[_], _) = if options.service {
+        (&[SERVICE_FILES], "a service with a bug in src/lib.rs, and its test in tests/deposits.rs")
+    } else if options.library {
+        (
+            &[SCENARIO_FILES, LIBRARY_FILES],
+            "a host in src/lib.rs, for the library in src/stand_in.rs",
+        )
+    } else {
+        (
+            &[SCENARIO_FILES, PROTOCOL_FILES],
+            "a protocol in src/lib.rs, and its test in tests/token.rs",
+        )
     };
+    let all = FILES.iter().chain(parts.iter().copied().flatten());
     let mut files: Vec<(PathBuf, String)> =
-        FILES.iter().chain(further).map(|(path, text)| (folder.join(path), fill(text))).collect();
+        all.map(|(path, text)| (folder.join(path), fill(text))).collect();
     // The versions with which seedbed was tested.
     if let Ok(lock) = std::fs::read_to_string(Path::new(origin::SOURCE).join("Cargo.lock")) {
         files.push((folder.join("Cargo.lock"), lock));
@@ -76,15 +100,16 @@ pub fn new(options: &New) -> Status {
     Ok(0)
 }
 
-/// The comment in `Cargo.toml` on a dependency that only this machine can build.
-fn for_others(origin: &Origin) -> String {
+/// The comment in `Cargo.toml` on a dependency that only this machine can build. `paths` names the
+/// places that have it.
+fn for_others(origin: &Origin, paths: &str) -> String {
     if !origin.is_local() {
         return String::new();
     }
     let dependency = origin.for_others().map(|it| it.dependency());
     let dependency = dependency.as_deref().unwrap_or("git = \"ADDRESS\", rev = \"REVISION\"");
     format!(
-        "# Only this machine has this folder. For others and for CI, replace both paths with\n\
+        "# Only this machine has this folder. For others and for CI, replace {paths} with\n\
          # {dependency}\n"
     )
 }

@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::time::Duration;
 
 /// The end of a range of seeds that only a budget of time limits.
-#[doc(hidden)]
 pub const ENDLESS: u64 = u64::MAX;
 
 /// Parses a range of seeds: `A..B` (exclusive), `A..=B` (inclusive) or a single seed.
@@ -40,7 +39,6 @@ pub fn parse_seeds(text: &str) -> Result<Range<u64>, String> {
 }
 
 /// Parses seeds like [`parse_seeds`], and also `A..` for all seeds from `A` on.
-#[doc(hidden)]
 pub fn parse_open_seeds(text: &str) -> Result<Range<u64>, String> {
     match text.strip_suffix("..").map(parse_seeds) {
         Some(Ok(first)) if !text.contains("...") && text.matches("..").count() == 1 => {

@@ -2,8 +2,7 @@
 
 use seedbed_supervisor::{Site, Switch};
 
-use crate::harness::time;
-use crate::maelstrom::run::Step;
+use super::time;
 
 fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
     match (site, descriptor) {
@@ -18,7 +17,8 @@ fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
     }
 }
 
-fn line(switch: &Switch) -> String {
+/// A switch in words, such as `thread 2 resumes`.
+pub fn line(switch: &Switch) -> String {
     match switch {
         Switch::Preempted { thread, by, descriptor } => {
             let seconds = time::in_seconds(by.delay.into());
@@ -31,7 +31,7 @@ fn line(switch: &Switch) -> String {
     }
 }
 
-/// One line for each switch in a step.
-pub fn lines(step: &Step) -> Vec<String> {
-    step.switches.iter().map(line).collect()
+/// One line for each of `switches`.
+pub fn lines(switches: &[Switch]) -> Vec<String> {
+    switches.iter().map(line).collect()
 }

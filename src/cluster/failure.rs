@@ -1,0 +1,113 @@
+//! The message of a test that fails. Its run is shrunk and saved, and perhaps kept.
+
+use seedbed_libtest::commands::{TestCommand, quoted_path};
+use seedbed_libtest::variables::{self, Keep};
+use seedbed_programs::harness::show::{Files, Selection, Show, explanation};
+use seedbed_programs::harness::shrink::{Budget, shrink};
+use seedbed_programs::harness::text::excerpt;
+use seedbed_programs::servers::Trace;
+use seedbed_support::progress::Progress;
+
+use crate::regressions;
+use crate::simulation::{CORE_VARIABLE, Finding, Simulation, Source};
+
+/// The steps that all runs of shrinking may take together, which are about a hundred runs.
+const SHRINKING_STEPS: u64 = 300_000;
+
+/// The lines of a report: its first one, its notes, and lines that are laid out already.
+pub(crate) fn text(heading: &str, notes: &[String], listing: &[String]) -> String {
+    let notes = notes.iter().map(|note| format!("  {}", excerpt(note, 2_000)));
+    let lines = [excerpt(heading, 2_000)].into_iter().chain(notes).chain(listing.iter().cloned());
+    Vec::from_iter(lines).join("\n")
+}
+
+/// The first line of a violation. That of a panic has its message and its place.
+fn heading(simulation: &Simulation, trace: &Trace, source: &Source) -> Option<String> {
+    let cluster = &simulation.test.cluster;
+    let run = match source {
+        Source::Seed(seed) => format!("with seed {seed}"),
+        Source::Kept(path) => format!("in the regression trace {}", path.display()),
+        Source::Replay(path) => format!("in {}", path.display()),
+    };
+    let what = match trace.run.panic() {
+        Some((node, panic)) => format!("{} {panic}", cluster.name_of(node)),
+        None => format!("\"{}\" is violated", trace.property()?),
+    };
+    Some(format!("{what} ({}, {run})", cluster.source.name()))
+}
+
+/// Keeps a failure, and returns the lines that say so. The shrunk run is kept, unless it fails under
+/// less than half of the other schedules, and the `original` fails under more.
+fn keep(
+    simulation: &mut Simulation,
+    shrunk: &Trace,
+    original: Option<&Trace>,
+) -> Result<Vec<String>, String> {
+    let share =
+        |trace: &Trace| simulation.test.share(&simulation.commands, &trace.plan, simulation.jobs());
+    let mut best = (shrunk, share(shrunk)?);
+    if let Some(original) = original.filter(|_| 2 * best.1.failures < best.1.schedules) {
+        best =
+            std::cmp::max_by_key((original, share(original)?), best, |(_, share)| share.failures);
+    }
+    let path = regressions::new_path(&simulation.package, &simulation.test, best.0);
+    let sentence = regressions::keep((&mut simulation.test, &simulation.commands), best, &path)?;
+    Ok(vec![format!("kept:    {}", quoted_path(&path)), format!("         {sentence}")])
+}
+
+/// Saves `trace`, and returns the lines with its files and with the commands that take it.
+fn save(simulation: &Simulation, trace: &Trace, test: &TestCommand) -> Result<Vec<String>, String> {
+    let name = regressions::stem(&simulation.test, trace) + ".json";
+    let path = simulation.package.failures().join(name);
+    let files = Files::save(&simulation.test, &simulation.commands, trace, &path, None)?;
+    let replay = format!("SEEDBED_REPLAY={} {test}", quoted_path(&path));
+    let node = simulation.test.cluster.name_of(trace.run.failed_node.unwrap_or(0));
+    let mut lines = vec![format!("trace:   {}", quoted_path(&path))];
+    lines.extend(files.page.map(|page| format!("view:    {}", quoted_path(&page))));
+    lines.push(format!("replay:  {replay}"));
+    lines.push(format!("debug:   {CORE_VARIABLE}={node} {replay}"));
+    Ok(lines)
+}
+
+/// The message of a test that fails with `finding`.
+pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
+    let Finding { verdict, heading: summary, mut notes, trace, source } = finding;
+    let Some(mut trace) = trace.filter(|_| verdict.status() != 0) else {
+        return text(&summary, &notes, &[]);
+    };
+    let (is_violated, is_replay) =
+        (verdict.violation().is_some(), matches!(source, Source::Replay(_)));
+    let original = (is_violated && !is_replay).then(|| {
+        let Trace { from, verdict, plan, run, .. } = &trace;
+        Trace::stored(from.clone(), verdict.clone(), plan.clone(), run.clone())
+    });
+    if original.is_some() {
+        let budget = Budget {
+            steps: SHRINKING_STEPS,
+            jobs: simulation.jobs(),
+            progress: &Progress::hidden(),
+        };
+        notes.push(match shrink(&simulation.test, &simulation.commands, &mut trace, budget) {
+            Ok(shrinking) => shrinking.to_string(),
+            Err(why) => format!("the run is not shrunk, because {why}"),
+        });
+    }
+    match trace.run.panic() {
+        Some(_) => notes.extend(trace.run.obstacles(&simulation.test.cluster)),
+        None => notes.extend(explanation(&simulation.test, &trace)),
+    }
+    let test = Some(simulation.origin.name.clone());
+    let command = TestCommand { package: simulation.package.clone(), test, is_exact: true };
+    let mut advice = save(simulation, &trace, &command).unwrap_or_else(|reason| vec![reason]);
+    if is_violated && !matches!(source, Source::Kept(_)) {
+        advice.extend(match variables::keep() {
+            Keep::Failures => keep(simulation, &trace, original.as_ref())
+                .unwrap_or_else(|reason| vec![format!("the trace is not kept: {reason}")]),
+            _ => vec![format!("keep it: {}SEEDBED_KEEP=1 {command}", source.variables())],
+        });
+    }
+    let mut lines = simulation.test.listing(&trace, &Selection::all(is_replay));
+    lines.extend(advice.iter().map(|line| format!("  {line}")));
+    let heading = heading(simulation, &trace, &source).filter(|_| is_violated);
+    text(&heading.unwrap_or(summary), &notes, &lines)
+}

@@ -1,0 +1,115 @@
+//! Deterministic simulation of unchanged services, from a `#[test]`.
+//!
+//! A [`Cluster`] has servers and clients, which are closures or outside commands. Each is a *node*:
+//! a process on a simulated machine, with a host name and a disk. A seed decides the latencies, the
+//! faults, the order of threads and all random bytes, and time is virtual. Your code and its
+//! dependencies stay as they are, because a supervisor intercepts their system calls.
+//!
+//! ```no_run
+//! # mod bank {
+//! #     pub async fn serve(_: std::net::SocketAddr) {}
+//! #     pub async fn deposit(_: &str, _: &str) -> Option<u64> { None }
+//! #     pub async fn balance(_: &str, _: &str) -> Option<u64> { None }
+//! # }
+//! use seedbed_cluster::{Cluster, Fault};
+//!
+//! Cluster::new()
+//!     .servers(["bank"], 8080, async |node| bank::serve(node.listen_address()).await)
+//!     .clients(2, async |mut client| {
+//!         let (mut sent, mut confirmed) = (0, 0);
+//!         // The seed chooses the moment of each step.
+//!         while let Some(step) = client.next().await {
+//!             sent += 1;
+//!             if let Some(balance) = bank::deposit("bank:8080", client.name()).await {
+//!                 confirmed += 1;
+//!                 assert!((confirmed..=sent).contains(&balance));
+//!                 step.ok();
+//!             }
+//!         }
+//!         // The faults have ended, and the servers have had time to recover.
+//!         assert!(bank::balance("bank:8080", client.name()).await >= Some(confirmed));
+//!     })
+//!     .faults([Fault::Partition, Fault::PowerLoss])
+//!     .simulate(0..20)
+//!     .assert_holds();
+//! ```
+//!
+//! # A run
+//!
+//! 1. The servers start. When all listen at their ports, the clients start.
+//! 2. For the [`duration`](Cluster::duration), the clients get steps, and faults come and go. A step
+//!    is left out if all clients are busy. A server that has crashed starts again, with its files.
+//! 3. After the [`recovery`](Cluster::recovery), each client gets a step each second until one is ok.
+//! 4. The clients get no further step, make their last checks, and return.
+//!
+//! # Properties
+//!
+//! | property | a run violates it if |
+//! |---|---|
+//! | `no node panics` | any thread or task of a closure panics |
+//! | `steps end` | a step, or the last checks, outlast the [`step_timeout`](Cluster::step_timeout) |
+//! | `the cluster serves calls when it has no fault` | no step of a client is ok after the recovery |
+//! | `clients exit with 0` | a client's closure returns an error, or its process is killed |
+//! | `nodes keep running` | a server returns, or its process ends |
+//! | `servers get ready after a restart` | a server does not listen 20 seconds after the faults |
+//! | `nodes stay within their limits` | a node exceeds its limit on CPU time or memory |
+//! | the message of an assertion | an *always* of the Antithesis SDK is false, or an *unreachable* is reached |
+//! | a consistency model | the clients' history contradicts it; see `Cluster::history` |
+//!
+//! A test is *vacuous*, and fails, if no step is ok, if one of its kinds of fault never hits anything
+//! before a step that is ok, or if a [required](Cluster::require) assertion never holds.
+//!
+//! # Each node runs the test again
+//!
+//! A node starts the test program again, runs the test's function up to [`Cluster::simulate`], and
+//! then runs its closure instead. So:
+//!
+//! - Closures share no memory, and what the test does before `simulate` happens in every node. It
+//!   must build the same cluster there.
+//! - A node's working folder is its own, and is empty at first. It has only the variables of
+//!   [`Cluster::env`], and `CARGO_MANIFEST_DIR` and `LD_LIBRARY_PATH`. Name a fixture by its absolute
+//!   path.
+//! - A test may simulate several clusters. In the nodes of a later one, an earlier one does nothing.
+//! - `simulate` must be called on the thread of a `#[test]` or a `#[tokio::test]`, and in no
+//!   documentation test.
+//!
+//! # Environment variables
+//!
+//! | variable | effect |
+//! |---|---|
+//! | `SEEDBED_SEEDS=A..B`, `SEEDBED_SEED=7` | simulates these seeds instead of the test's own |
+//! | `SEEDBED_FOR=60s` | simulates further seeds for this long |
+//! | `SEEDBED_REPLAY=FILE` | replays a trace with all logs, and passes on `RUST_LOG` and `RUST_BACKTRACE` |
+//! | `SEEDBED_CORE=NODE`, `SEEDBED_CORE=NODE@1.250` | writes a core file in a replay, at its end or at that second |
+//! | `SEEDBED_KEEP=1` | keeps the trace of a failure in `reports/regressions/clusters` |
+//! | `SEEDBED_KEEP=FILE` | assigns a trace to the test that runs, and keeps it |
+//! | `SEEDBED_JUNIT=FILE` | writes one JUnit XML file for all tests of a run |
+//! | `GITHUB_ACTIONS` | reports failures as GitHub annotations, too |
+//!
+//! # Platforms
+//!
+//! The supervisor needs Linux on x86-64, and permission to use ptrace. Elsewhere a test fails, and
+//! says why. To skip it there, give it the attribute
+//! `#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore)]`.
+
+mod client;
+mod cluster;
+mod definition;
+mod failure;
+mod fault;
+mod node;
+#[cfg(feature = "history")]
+pub mod objects;
+mod regressions;
+mod reply;
+mod report;
+mod simulation;
+
+#[cfg(feature = "tokio")]
+pub use client::Client;
+pub use client::{BlockingClient, Object, Steps};
+pub use cluster::Cluster;
+pub use fault::{Fault, Target};
+pub use node::Node;
+pub use reply::{Reply, Step};
+pub use report::Report;

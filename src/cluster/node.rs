@@ -1,0 +1,154 @@
+//! The test program as a node: it runs one closure, and reports to the simulation.
+
+use std::fs::File;
+use std::io::Write;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::panic::{self, PanicHookInfo};
+use std::process::{self, ExitCode};
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::{env, io, thread};
+
+use seedbed_programs::servers::closures::{Location, Panic, Report};
+use serde::Serialize;
+
+/// The variable that makes the test program a node, with the node's name.
+pub(crate) const NAME_VARIABLE: &str = "SEEDBED_NODE";
+/// The variable with the number of clusters that the node's test simulates before the node's own.
+pub(crate) const POSITION_VARIABLE: &str = "SEEDBED_CLUSTER";
+
+/// The size of the stack on which a closure runs, which is that of a main thread.
+const STACK_SIZE: usize = 8 << 20;
+
+/// The standard output with which the node was started. Only the reports of this package go there.
+static REPORTS: OnceLock<File> = OnceLock::new();
+
+/// The closure of some nodes, which returns the node's exit status.
+pub(crate) type Main = Box<dyn FnOnce(Node) -> ExitCode + Send>;
+
+/// The server that a closure is to run.
+#[derive(Clone, Debug)]
+pub struct Node {
+    /// The names of all nodes that run the same closure.
+    pub(crate) names: Vec<String>,
+    pub(crate) index: usize,
+    pub(crate) port: u16,
+}
+
+impl Node {
+    /// The host name of this server, by which other nodes reach it.
+    pub fn name(&self) -> &str {
+        &self.names[self.index]
+    }
+
+    /// The position of this server's name among [`names`](Node::names), from 0.
+    pub fn index(&self) -> usize {
+        self.index
+    }
+
+    /// The host names of all servers that run the same closure, including this one.
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// The host names of the other servers that run the same closure.
+    pub fn peers(&self) -> Vec<String> {
+        self.names.iter().filter(|name| *name != self.name()).cloned().collect()
+    }
+
+    /// The address at which this server must listen: its port, on all interfaces.
+    pub fn listen_address(&self) -> SocketAddr {
+        (Ipv4Addr::UNSPECIFIED, self.port).into()
+    }
+}
+
+/// The name of the node that this process is, and the position of its cluster in the test; `None`
+/// in the test itself.
+pub(crate) fn identity() -> Option<(String, u32)> {
+    Some((env::var(NAME_VARIABLE).ok()?, env::var(POSITION_VARIABLE).ok()?.parse().ok()?))
+}
+
+/// Sends a line of JSON to the simulation.
+pub(crate) fn report(message: &impl Serialize) {
+    let line = serde_json::to_string(message).expect("a report is plain data") + "\n";
+    let mut reports = REPORTS.get().expect("only a node reports");
+    reports.write_all(line.as_bytes()).expect("the simulation takes all reports");
+}
+
+/// Returns the standard output, and lets all that is printed from now on go to standard error.
+#[cfg(unix)]
+fn take_stdout() -> io::Result<File> {
+    use std::os::fd::AsFd;
+
+    // libtest may have begun a line.
+    io::stdout().write_all(b"\n")?;
+    io::stdout().flush()?;
+    let original = io::stdout().as_fd().try_clone_to_owned()?;
+    nix::unistd::dup2_stdout(io::stderr())?;
+    Ok(original.into())
+}
+
+#[cfg(not(unix))]
+fn take_stdout() -> io::Result<File> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+fn panic_of(info: &PanicHookInfo<'_>) -> Panic {
+    let location =
+        info.location().map(|it| Location { file: it.file().to_owned(), line: it.line().into() });
+    let message = info.payload_as_str().unwrap_or("the payload is no text").to_owned();
+    Panic { message, location: location.unwrap_or_default() }
+}
+
+/// Reports a panic, and keeps the thread as it is for a core file. The simulation ends the run.
+fn fail(panic: Panic) -> ! {
+    report(&Report::Panic(panic));
+    loop {
+        thread::park();
+    }
+}
+
+/// Runs `main` as the closure of `node`, and exits. If `may_catch_panics`, only a panic that ends
+/// the closure is reported. Otherwise each one is, since tokio catches the panic of a task.
+pub(crate) fn run(node: Node, main: Main, may_catch_panics: bool) -> ! {
+    static LAST_PANIC: Mutex<Option<Panic>> = Mutex::new(None);
+    let last_panic = || LAST_PANIC.lock().unwrap_or_else(PoisonError::into_inner);
+    REPORTS.get_or_init(|| take_stdout().expect("a node has a standard output"));
+    report(&Report::Start);
+    let print = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        print(info);
+        match may_catch_panics {
+            true => *last_panic() = Some(panic_of(info)),
+            false => fail(panic_of(info)),
+        }
+    }));
+    // The test's own thread may be inside a runtime, and has a small stack.
+    let builder = thread::Builder::new().name(node.name().to_owned()).stack_size(STACK_SIZE);
+    let ended = builder.spawn(|| main(node)).expect("a node can start a thread").join();
+    if let Some(panic) = last_panic().take().filter(|_| ended.is_err()) {
+        fail(panic);
+    }
+    process::exit(if ended.is_ok_and(|status| status == ExitCode::SUCCESS) { 0 } else { 1 })
+}
+
+/// The kinds of tokio runtime that closures get.
+#[cfg(feature = "tokio")]
+#[derive(Clone, Copy)]
+pub(crate) enum Flavor {
+    /// The runtime of `#[tokio::main]`, with a worker for each processor.
+    MultiThread,
+    /// The runtime of `#[tokio::test]`.
+    CurrentThread,
+}
+
+/// Runs `future` on a new runtime, and does not wait for the tasks that it leaves.
+#[cfg(feature = "tokio")]
+pub(crate) fn block_on<T>(flavor: Flavor, future: impl Future<Output = T>) -> T {
+    let mut builder = match flavor {
+        Flavor::MultiThread => tokio::runtime::Builder::new_multi_thread(),
+        Flavor::CurrentThread => tokio::runtime::Builder::new_current_thread(),
+    };
+    let runtime = builder.enable_all().build().expect("a node can start a runtime");
+    // The process exits next. A shutdown would cancel the tasks, and some might panic at that.
+    std::mem::ManuallyDrop::new(runtime).block_on(future)
+}

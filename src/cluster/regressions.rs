@@ -1,0 +1,178 @@
+//! The regression traces of clusters: which test replays a file, and how a failure is kept.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use seedbed_libtest::commands::quoted_path;
+use seedbed_libtest::listed_tests;
+use seedbed_libtest::package::{Package, default_corpus};
+use seedbed_programs::harness::settings::name_of;
+use seedbed_programs::harness::store::{Saved, Store, write};
+use seedbed_programs::harness::test::Test as _;
+use seedbed_programs::servers::schedules::Share;
+use seedbed_programs::servers::{Commands, Origin, Test, Trace};
+use seedbed_support::digest::digest_of;
+use seedbed_support::output::unwritable;
+use serde::Deserialize;
+
+/// The subfolder of the regression traces in which those of clusters are kept.
+const SUBFOLDER: &str = "clusters";
+/// How deep below the folder of the regression traces a file is found. A link may form a cycle.
+const DEPTH_MAX: usize = 8;
+
+/// Prints a warning that libtest does not capture, unless this process has printed it before.
+pub(crate) fn warn(text: &str) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if PRINTED.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned()) {
+        let _ = writeln!(io::stderr(), "seedbed: {text}");
+    }
+}
+
+/// The traces of the running test that are for a later cluster than any so far.
+struct Unreached(Vec<PathBuf>);
+
+impl Drop for Unreached {
+    fn drop(&mut self) {
+        for path in &self.0 {
+            warn(&format!(
+                "{} was not replayed: its test has ended before its cluster",
+                path.display()
+            ));
+        }
+    }
+}
+
+thread_local! {
+    static UNREACHED: RefCell<Unreached> = const { RefCell::new(Unreached(Vec::new())) };
+}
+
+/// The part of a trace's file that says whose it is.
+#[derive(Deserialize)]
+struct Header {
+    test: Option<Origin>,
+}
+
+fn files_below(folder: &Path, depth: usize) -> BTreeSet<PathBuf> {
+    let paths = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    // macOS and editors keep hidden files beside others.
+    let is_visible =
+        |path: &PathBuf| !path.file_name().unwrap_or_default().as_encoded_bytes().starts_with(b".");
+    let expand = |path: PathBuf| match path.is_dir() {
+        true if depth > 0 => files_below(&path, depth - 1),
+        _ => BTreeSet::from([path]),
+    };
+    paths.filter(is_visible).flat_map(expand).collect()
+}
+
+/// Whether two clusters are in one test.
+pub(crate) fn is_same_test(one: &Origin, other: &Origin) -> bool {
+    (&one.package, &one.target, &one.name) == (&other.package, &other.target, &other.name)
+}
+
+/// The regression traces of the cluster at `own`. Warns of those that no test replays.
+pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Vec<PathBuf>, String> {
+    let (mut files, mut unreached) = (Vec::new(), Vec::new());
+    let folders = package.corpora(&default_corpus());
+    for path in folders.iter().flat_map(|folder| files_below(folder, DEPTH_MAX)) {
+        let damaged = |wrong: &str| {
+            format!("{} {wrong}: restore it from version control, or delete it", path.display())
+        };
+        let Some(text) = Test::FORMAT.read(&path) else {
+            let is_json = path.extension().is_some_and(|ending| ending == "json");
+            if is_json && path.parent().is_some_and(|folder| folder.ends_with(SUBFOLDER)) {
+                return Err(damaged("is no trace of a cluster"));
+            }
+            continue;
+        };
+        let header: Header = Test::FORMAT.parse(&text).map_err(|wrong| damaged(&wrong))?;
+        let is_gone = |origin: &Origin| {
+            (&origin.package, &origin.target) == (&own.package, &own.target)
+                && listed_tests::contains(package, &origin.name) == Some(false)
+        };
+        match header.test {
+            Some(origin) if is_same_test(&origin, own) && origin.position == own.position => {
+                files.push(path);
+            }
+            Some(origin) if is_same_test(&origin, own) && origin.position > own.position => {
+                unreached.push(path);
+            }
+            Some(origin) if is_gone(&origin) => warn(&format!(
+                "{} is not replayed, because there is no test `{}`. To assign it, run: \
+                 SEEDBED_KEEP={} cargo test TEST",
+                path.display(),
+                origin.name,
+                quoted_path(&path)
+            )),
+            _ => {}
+        }
+    }
+    UNREACHED.with_borrow_mut(|paths| paths.0 = unreached);
+    Ok(files)
+}
+
+/// Refuses the trace `saved`, from the file `path`, if `test` can't execute its plan.
+pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result<(), String> {
+    let names = |test: &Test| Vec::from_iter(test.cluster.nodes.iter().map(|it| it.name.clone()));
+    let mut kinds = saved.trace.plan.faults.iter().map(|planned| planned.fault.kind());
+    let reason = if names(test) != names(&saved.test) || !test.is_valid(&saved.trace.plan) {
+        format!("it needs the nodes {}", names(&saved.test).join(", "))
+    } else if test.cluster.object != saved.test.cluster.object {
+        "its clients get other calls".to_owned()
+    } else if let Some(kind) = kinds.find(|kind| !test.settings().nemesis.contains(kind)) {
+        format!("it needs the fault {}", name_of(&kind))
+    } else {
+        return Ok(());
+    };
+    Err(format!(
+        "{} does not fit the cluster: {reason}. Find its failure again, or delete it",
+        path.display()
+    ))
+}
+
+/// The name of the file of a trace, without its ending: its test, and a digest of its plan.
+pub(crate) fn stem(test: &Test, trace: &Trace) -> String {
+    const NAME_MAX: usize = 160;
+    let plan = serde_json::to_string(&trace.plan).expect("a plan is plain data");
+    let (name, target) = (test.cluster.source.name(), test.origin.as_ref().map(|it| &it.target));
+    let digest = digest_of(&(&name, target, plan)) as u32;
+    format!("{}-{digest:08x}", &name[..name.floor_char_boundary(NAME_MAX)])
+}
+
+/// The path at which `trace` is kept.
+pub(crate) fn new_path(package: &Package, test: &Test, trace: &Trace) -> PathBuf {
+    package.corpus(&default_corpus()).join(SUBFOLDER).join(stem(test, trace) + ".json")
+}
+
+/// Whether the tests of `package` read the file at `path`.
+pub(crate) fn is_kept(package: &Package, path: &Path) -> bool {
+    let folders = package.corpora(&default_corpus());
+    let is_in = |folder: &PathBuf| {
+        path.canonicalize().is_ok_and(|it| folder.canonicalize().is_ok_and(|at| it.starts_with(at)))
+    };
+    folders.iter().any(is_in)
+}
+
+/// Writes `trace` as a regression trace of `test`, with the `share` of schedules under which it
+/// fails. Returns the sentence that says how well it guards against its bug.
+pub(crate) fn keep(
+    (test, commands): (&mut Test, &Commands),
+    (trace, share): (&Trace, Share),
+    path: &Path,
+) -> Result<String, String> {
+    test.origin.iter_mut().for_each(|origin| origin.share = Some(share));
+    let text = test.store(commands, trace).map_err(|error| unwritable(path, &error));
+    test.origin.iter_mut().for_each(|origin| origin.share = None);
+    write(path, &(text? + "\n"))?;
+    let (Share { failures, schedules }, needed) = (share, share.needed());
+    let mut sentence = format!(
+        "It fails under {failures} of {schedules} other schedules, so the test replays it under \
+         {needed}."
+    );
+    if share.is_fragile() {
+        sentence += " It is fragile: after an edit, the test may pass although the bug is back.";
+    }
+    Ok(sentence)
+}

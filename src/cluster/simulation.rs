@@ -1,0 +1,292 @@
+//! Runs a cluster from its test: a requested replay, or its regression traces and its seeds.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::{env, thread};
+
+use seedbed_libtest::commands::quoted_path;
+use seedbed_libtest::listed_tests;
+use seedbed_libtest::package::{self, Package};
+use seedbed_libtest::variables::{self, Keep};
+use seedbed_programs::harness::campaign;
+use seedbed_programs::harness::report::Report;
+use seedbed_programs::harness::show::Show;
+use seedbed_programs::harness::store::Saved;
+use seedbed_programs::harness::summary::Summarize;
+use seedbed_programs::harness::test::Test as _;
+use seedbed_programs::harness::verdict::Verdict;
+use seedbed_programs::servers::schedules::Share;
+use seedbed_programs::servers::{Commands, Origin, Test, Trace};
+use seedbed_support::plural::counted;
+use seedbed_support::progress::Progress;
+
+use crate::definition::Definition;
+use crate::regressions::{self, warn};
+
+/// The variable that asks a replay for the core file of a node.
+pub(crate) const CORE_VARIABLE: &str = "SEEDBED_CORE";
+
+/// The number of other schedules that a replay tries, if its own has no violation any more and its
+/// trace does not say how many it needs.
+const REPLAY_SCHEDULES: u32 = 32;
+
+/// The number of simulations that this process has.
+static SIMULATIONS: AtomicUsize = AtomicUsize::new(0);
+
+/// A cluster whose programs are found, and that is ready to run.
+pub(crate) struct Simulation {
+    pub package: Package,
+    pub origin: Origin,
+    pub test: Test,
+    pub commands: Commands,
+}
+
+impl Drop for Simulation {
+    fn drop(&mut self) {
+        SIMULATIONS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Where the run of a finding comes from.
+pub(crate) enum Source {
+    Seed(u64),
+    /// The regression trace in this file.
+    Kept(PathBuf),
+    /// The file that `SEEDBED_REPLAY` names.
+    Replay(PathBuf),
+}
+
+impl Source {
+    /// The variables with which a test makes the run again, each followed by a space.
+    pub fn variables(&self) -> String {
+        match self {
+            Source::Seed(seed) => format!("SEEDBED_SEED={seed} "),
+            Source::Kept(path) | Source::Replay(path) => {
+                format!("SEEDBED_REPLAY={} ", quoted_path(path))
+            }
+        }
+    }
+}
+
+/// What the runs of a cluster have shown.
+pub(crate) struct Finding {
+    pub verdict: Verdict,
+    /// The first line of a report, unless a property is violated.
+    pub heading: String,
+    pub notes: Vec<String>,
+    /// The run that a failure shows, if any has been made.
+    pub trace: Option<Trace>,
+    pub source: Source,
+}
+
+/// The running test, in which `position` clusters precede the one that asks.
+fn running_test(package: &Package, position: u32) -> Result<Origin, String> {
+    let name = package::test_name().filter(|_| !package::is_doctest());
+    let name = name.filter(|name| listed_tests::contains(package, name) != Some(false)).ok_or(
+        "a cluster must be simulated on the thread of a `#[test]`, because each node runs that test \
+         again",
+    )?;
+    let (package, target) = (package.name.clone(), package::target_name());
+    Ok(Origin { package, target, name, position, share: None })
+}
+
+/// Reads the file that the variable `variable` names; `None` if that is the trace of a scenario.
+fn read_requested(variable: &str, path: &Path) -> Result<Option<Saved<Test>>, String> {
+    if !path.is_file() {
+        return Err(format!("{variable}: there is no file {}", path.display()));
+    }
+    let saved = Saved::read(path).transpose()?;
+    if saved.is_none() {
+        warn(&format!("{variable}: {} is no trace of a cluster", path.display()));
+    }
+    Ok(saved)
+}
+
+/// The trace that `SEEDBED_REPLAY` names, if it is of the cluster at `own`.
+fn requested_replay(
+    package: &Package,
+    own: &Origin,
+) -> Result<Option<(PathBuf, Saved<Test>)>, String> {
+    let Some(path) = variables::replay().map(|path| package.existing(&path)) else {
+        return match env::var_os(CORE_VARIABLE).filter(|request| !request.is_empty()) {
+            Some(_) => Err(format!("{CORE_VARIABLE} needs a trace in SEEDBED_REPLAY")),
+            None => Ok(None),
+        };
+    };
+    let Some(saved) = read_requested("SEEDBED_REPLAY", &path)? else { return Ok(None) };
+    let origin = saved.test.origin.as_ref().filter(|origin| regressions::is_same_test(origin, own));
+    if origin.is_none() {
+        let (path, name) = (path.display(), &own.name);
+        warn(&format!(
+            "SEEDBED_REPLAY: {path} is not replayed by `{name}`, which has not found it"
+        ));
+    }
+    Ok(origin.is_some_and(|origin| origin.position == own.position).then_some((path, saved)))
+}
+
+/// Runs the cluster that has `position` others before it in the running test.
+pub(crate) fn run(
+    definition: &Definition,
+    position: u32,
+    seeds: Range<u64>,
+) -> Result<(Simulation, Finding), String> {
+    let package = Package::current();
+    let origin = running_test(&package, position)?;
+    let replay = requested_replay(&package, &origin)?;
+    let test = definition.test(&package, origin.clone(), replay.is_some())?;
+    let commands = test.find_programs()?;
+    SIMULATIONS.fetch_add(1, Ordering::Relaxed);
+    let mut simulation = Simulation { package, origin, test, commands };
+    if let Some((path, saved)) = replay {
+        let finding = simulation.replay(path, &saved)?;
+        return Ok((simulation, finding));
+    }
+    simulation.assign_requested()?;
+    let files = regressions::files_of(&simulation.package, &simulation.origin)?;
+    for path in &files {
+        if let Some(finding) = simulation.replay_regression(path)? {
+            return Ok((simulation, finding));
+        }
+    }
+    let mut finding = simulation.run_seeds(seeds)?;
+    if !files.is_empty() && finding.verdict == Verdict::Holds {
+        finding.notes.push(format!("replayed: {}", counted(files.len(), "regression trace")));
+    }
+    Ok((simulation, finding))
+}
+
+impl Simulation {
+    /// The number of runs at a time. The tests of this process share the cores, and under nextest
+    /// each core has a process of its own. No result depends on this number.
+    pub fn jobs(&self) -> usize {
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        let cores = if env::var_os("NEXTEST").is_some() { 1 } else { cores };
+        (cores / SIMULATIONS.load(Ordering::Relaxed).max(1)).max(1)
+    }
+
+    fn run_seeds(&self, own: Range<u64>) -> Result<Finding, String> {
+        let (budget, requested) = (variables::budget(), variables::seeds());
+        let is_one_seed = requested.as_ref().is_some_and(|seeds| seeds.end - seeds.start == 1);
+        let seeds = requested.unwrap_or(if budget.is_some() { own.start..u64::MAX } else { own });
+        let options = campaign::Options { seeds, budget, repeat: None, jobs: self.jobs() };
+        let Report { campaign, mut notes, .. } =
+            Report::of_seeds(&self.test, &self.commands, &options, &Progress::hidden())?;
+        let summary = &campaign.summary;
+        let (verdict, heading) = match &campaign.shown {
+            // A single seed need not have each kind of fault, or reach each assertion.
+            Some(trace) if is_one_seed && summary.totals.ending.is_none() => {
+                (trace.verdict.clone(), self.test.heading(trace))
+            }
+            _ => (summary.verdict(), summary.heading()),
+        };
+        if verdict.violation().is_none() {
+            notes.extend(Test::statistics(summary));
+        }
+        let source = Source::Seed(campaign.shown_seed);
+        Ok(Finding { verdict, heading, notes, trace: campaign.shown, source })
+    }
+
+    /// Runs the plan of `saved` under the schedules up to `last`. Returns the first run that is
+    /// violated or incomplete, and whether any run has a call that has succeeded.
+    fn search(&self, saved: &Saved<Test>, last: u32) -> Result<(Option<Trace>, bool), String> {
+        let (mut found, mut has_success) = (None, false);
+        let (what, how) = ((&self.commands, &saved.trace.plan), (0..last + 1, self.jobs()));
+        self.test.run_schedules(what, how, &mut |trace| {
+            has_success |= trace.run.calls.iter().any(|call| call.has_succeeded());
+            let has_failed =
+                matches!(trace.verdict, Verdict::Violated(_) | Verdict::Incomplete { .. });
+            found = has_failed.then_some(trace);
+            !has_failed
+        })?;
+        Ok((found, has_success))
+    }
+
+    fn finding(&self, trace: Trace, notes: Vec<String>, source: Source) -> Finding {
+        let (verdict, heading) = (trace.verdict.clone(), self.test.heading(&trace));
+        Finding { verdict, heading, notes, trace: Some(trace), source }
+    }
+
+    /// Replays a regression trace under as many schedules as it needs; `None` if none fails.
+    fn replay_regression(&self, path: &Path) -> Result<Option<Finding>, String> {
+        let saved = Saved::read(path).ok_or_else(|| format!("{} is gone", path.display()))??;
+        regressions::check_fit(&self.test, &saved, path)?;
+        let schedules = share_of(&saved).map_or(REPLAY_SCHEDULES, Share::needed);
+        let (found, has_success) = self.search(&saved, schedules)?;
+        if found.is_none()
+            && !has_success
+            && saved.trace.run.calls.iter().any(|it| it.has_succeeded())
+        {
+            return Err(format!(
+                "{} no longer tests anything: none of its steps is ok. Find its failure again, or \
+                 delete it",
+                path.display()
+            ));
+        }
+        Ok(found.map(|trace| self.finding(trace, Vec::new(), Source::Kept(path.to_owned()))))
+    }
+
+    /// Replays the trace that `SEEDBED_REPLAY` names. If its violation is gone, that may be due to
+    /// an edit or to `RUST_LOG`, so other schedules are tried.
+    fn replay(&self, path: PathBuf, saved: &Saved<Test>) -> Result<Finding, String> {
+        regressions::check_fit(&self.test, saved, &path)?;
+        let mut trace = Trace::record(&self.test, &self.commands, &saved.trace.plan)?;
+        trace.from.clone_from(&saved.trace.from);
+        let mut notes = Vec::new();
+        if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
+            let schedules = share_of(saved).map_or(REPLAY_SCHEDULES, Share::needed);
+            match self.search(saved, schedules)? {
+                (Some(found), _) => {
+                    notes
+                        .push("the recorded schedule passes now, but this one does not".to_owned());
+                    trace = found;
+                }
+                (None, has_success) => {
+                    notes.push(format!(
+                        "the file records a violation of \"{property}\", which no longer occurs, not \
+                         even under {schedules} other schedules"
+                    ));
+                    // A shrunk plan may have too few steps for a pass.
+                    if has_success || saved.trace.run.calls.is_empty() {
+                        trace.verdict = Verdict::Holds;
+                    }
+                }
+            }
+        }
+        if let Some(request) = env::var(CORE_VARIABLE).ok().filter(|request| !request.is_empty()) {
+            let words =
+                self.test.write_core(&self.commands, &trace, &request, &self.package.failures());
+            let words = words.map_err(|reason| format!("{CORE_VARIABLE}: {reason}"))?;
+            let command = words.map(|word| quoted_path(&word)).join(" ");
+            notes.push(format!("to open the core file, run: {command}"));
+        }
+        Ok(self.finding(trace, notes, Source::Replay(path)))
+    }
+
+    /// Keeps the trace that `SEEDBED_KEEP` names as one of this cluster, if it is of a cluster at
+    /// the same position in its test.
+    fn assign_requested(&mut self) -> Result<(), String> {
+        let Keep::File(path) = variables::keep() else { return Ok(()) };
+        let source = self.package.existing(&path);
+        let Some(saved) = read_requested("SEEDBED_KEEP", &source)? else { return Ok(()) };
+        if saved.test.origin.as_ref().is_some_and(|it| it.position != self.origin.position) {
+            return Ok(());
+        }
+        regressions::check_fit(&self.test, &saved, &source)?;
+        let measure = || self.test.share(&self.commands, &saved.trace.plan, self.jobs());
+        let share = share_of(&saved).map_or_else(measure, Ok)?;
+        let path = match regressions::is_kept(&self.package, &source) {
+            true => source,
+            false => regressions::new_path(&self.package, &self.test, &saved.trace),
+        };
+        let sentence =
+            regressions::keep((&mut self.test, &self.commands), (&saved.trace, share), &path)?;
+        warn(&format!("{} is kept for `{}`. {sentence}", path.display(), self.origin.name));
+        Ok(())
+    }
+}
+
+/// Under how many other schedules a trace has failed, if it has been kept.
+fn share_of(saved: &Saved<Test>) -> Option<Share> {
+    saved.test.origin.as_ref()?.share
+}

@@ -1,0 +1,204 @@
+//! What a user sees: the message of a failure, its files, and the variables of `cargo test`. Each
+//! test runs `counts_never_repeat` in a new process, whose package is a temporary folder.
+
+use std::path::PathBuf;
+use std::process::Command;
+use std::{env, fs};
+
+use seedbed_cluster::Fault;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::service::{PORT, ask, count, serve, short};
+
+const TEST: &str = "from_cargo::counts_never_repeat";
+
+/// The variable that changes the service. `bug` leaves out its `fsync`, `edited` also shifts its
+/// timing, and `renamed` gives its cluster a further server.
+const VARIANT: &str = "VARIANT";
+const BUG: (&str, &str) = (VARIANT, "bug");
+
+#[inline(never)]
+fn check_count(count: u64, last: u64) {
+    assert!(count > last, "the count {count} follows {last}");
+}
+
+#[test]
+fn counts_never_repeat() {
+    let variant = env::var(VARIANT).unwrap_or_default();
+    let names = ["s1", "s2"].into_iter().take(if variant == "renamed" { 2 } else { 1 });
+    let (syncs, is_edited) = (variant.is_empty(), variant == "edited");
+    let handle = move |_: &str| {
+        if is_edited {
+            std::thread::sleep(std::time::Duration::from_millis(3));
+        }
+        env::var("RUST_LOG").into_iter().for_each(|level| eprintln!("logging at {level}"));
+        count(syncs)
+    };
+    short()
+        .env(VARIANT, variant)
+        .servers(names, PORT, async move |node| serve(node, handle).await)
+        .clients(1, async |mut client| {
+            let mut last = 0;
+            while let Some(step) = client.next().await {
+                if let Some(answer) = ask("").await {
+                    check_count(answer.parse().unwrap(), last);
+                    last = answer.parse().unwrap();
+                    step.ok();
+                }
+            }
+        })
+        .faults([Fault::PowerLoss])
+        .simulate(0..1)
+        .assert_holds();
+}
+
+struct Package(TempDir);
+
+impl Package {
+    fn new() -> Package {
+        let package = Package(TempDir::new().unwrap());
+        fs::write(package.path("Cargo.toml"), "[package]\nname = \"bank\"").unwrap();
+        package
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// Runs `command` in the package, with `variables`. Returns whether it passes, and its output.
+    fn run(&self, mut command: Command, variables: &[(&str, &str)]) -> (bool, String) {
+        command.current_dir(&self.0).env_clear().envs(env::var("PATH").map(|it| ("PATH", it)));
+        command.env("CARGO_PKG_NAME", "bank").envs(variables.iter().copied());
+        let output = command.output().unwrap();
+        (
+            output.status.success(),
+            String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+        )
+    }
+
+    /// Runs the test, which must pass or fail, and print `text`. Returns all that it prints.
+    #[track_caller]
+    fn expect(&self, variables: &[(&str, &str)], passes: bool, text: &str) -> String {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args([TEST, "--exact", "--nocapture"]);
+        let (has_passed, output) = self.run(command, variables);
+        assert!(has_passed == passes && output.contains(text), "`{text}` is expected in\n{output}");
+        output
+    }
+
+    /// Finds the bug with these further `variables`, and returns the message.
+    fn find_bug(&self, variables: &[(&str, &str)]) -> String {
+        self.expect(
+            &[variables, &[BUG]].concat(),
+            false,
+            "c1 panics at src/cluster/tests/from_cargo.rs:",
+        )
+    }
+}
+
+/// What follows `label` in its line of a message.
+#[track_caller]
+fn after<'a>(message: &'a str, label: &str) -> &'a str {
+    message.lines().find_map(|line| line.trim().strip_prefix(label)).expect(message).trim()
+}
+
+#[test]
+fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
+    let package = Package::new();
+    let message = package.find_bug(&[("SEEDBED_JUNIT", "junit.xml"), ("GITHUB_ACTIONS", "true")]);
+    let heading = after(&message, "c1 panics at");
+    assert!(heading.contains("the count ") && heading.ends_with("with seed 0)"), "{message}");
+    assert!(after(&message, "shrunk from").contains(" to 1, "), "{message}");
+    assert!(message.contains("s1 loses power"), "{message}");
+    assert!(after(&message, "::error file=").starts_with("src/cluster/tests/from_cargo.rs"));
+    let page = fs::read_to_string(package.path(after(&message, "view:"))).unwrap();
+    assert!(page.contains("c1 panics at"));
+    let junit = || fs::read_to_string(package.path("junit.xml")).unwrap();
+    assert!(junit().contains("failures=\"1\"") && junit().contains("c1 panics at"), "{}", junit());
+    package.expect(&[("SEEDBED_JUNIT", "junit.xml")], true, "no violation in 1 run");
+    assert!(junit().contains("tests=\"1\" failures=\"0\" errors=\"0\""), "{}", junit());
+}
+
+#[test]
+fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
+    let digest = |seeds: &str, text: &str| {
+        let output =
+            Package::new().expect(&[("SEEDBED_SEEDS", seeds), ("RUST_LOG", seeds)], true, text);
+        u64::from_str_radix(&output.rsplit_once("packets, digest ").unwrap().1[..16], 16).unwrap()
+    };
+    let sum = digest("1", "seed 1").wrapping_add(digest("2", "seed 2"));
+    assert_eq!(digest("1..3", "no violation in 2 runs of the seeds 1..3"), sum);
+}
+
+#[test]
+fn a_replay_has_all_logs_and_the_variables_for_them() {
+    let (package, fixed) = (Package::new(), "which no longer occurs");
+    let message = package.find_bug(&[]);
+    let replay = ("SEEDBED_REPLAY", after(&message, "trace:"));
+    let plain = package.find_bug(&[replay]);
+    assert!(!plain.contains("logging at") && !plain.contains("check_count"), "{plain}");
+    let verbose = package.find_bug(&[replay, ("RUST_LOG", "debug"), ("RUST_BACKTRACE", "1")]);
+    assert!(
+        verbose.contains("s1 | logging at debug") && verbose.contains("check_count"),
+        "{verbose}"
+    );
+    package.expect(&[replay], true, fixed);
+    package.expect(&[("SEEDBED_REPLAY", "missing.json")], false, "there is no file");
+    package.expect(&[("SEEDBED_CORE", "s1")], false, "needs a trace");
+    package.expect(&[replay, ("SEEDBED_CORE", "s2")], false, "there is no node `s2`");
+    package.expect(&[replay, ("SEEDBED_CORE", "c1@0")], false, "c1 is not up at");
+}
+
+#[test]
+#[ignore = "needs gdb"]
+fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {
+    let package = Package::new();
+    let message = package.find_bug(&[]);
+    let stacks = |request: &str| {
+        let replayed = package
+            .find_bug(&[("SEEDBED_REPLAY", after(&message, "trace:")), ("SEEDBED_CORE", request)]);
+        let gdb = after(&replayed, "to open the core file, run:");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("{gdb} -nx -batch -ex 'thread apply all backtrace'")]);
+        package.run(shell, &[]).1
+    };
+    let (at_panic, earlier) = (stacks("c1"), stacks("c1@0.25"));
+    assert!(at_panic.contains("check_count"), "{at_panic}");
+    assert!(!earlier.contains("check_count") && earlier.contains("next_request"), "{earlier}");
+}
+
+#[test]
+fn a_kept_failure_is_found_again_after_an_edit() {
+    let package = Package::new();
+    let message = package.find_bug(&[("SEEDBED_KEEP", "1")]);
+    let path = package.path(after(&message, "kept:"));
+    let mut file: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    let failures = file["test"]["share"]["failures"].as_u64().unwrap();
+    assert!(after(&message, "It fails under").starts_with(&format!("{failures} of 32")));
+    assert!(failures >= 16 && !message.contains("fragile"), "{message}");
+    package.expect(&[(VARIANT, "edited")], false, "in the regression trace");
+    package.expect(&[], true, "replayed: 1 regression trace");
+    package.expect(&[(VARIANT, "renamed")], false, "it needs the nodes s1, c1");
+
+    file["test"]["name"] = "its_old_name".into();
+    fs::write(&path, format!("\u{feff}{file}\r\n")).unwrap();
+    let orphaned = package.expect(&[], true, "there is no test `its_old_name`");
+    assert!(!orphaned.contains("replayed: 1"), "{orphaned}");
+    package.expect(&[("SEEDBED_KEEP", path.to_str().unwrap())], true, "replayed: 1 regression");
+
+    (file["test"]["name"], file["test"]["position"]) = (TEST.into(), 1.into());
+    fs::write(&path, file.to_string()).unwrap();
+    package.expect(&[], true, "its test has ended before its cluster");
+    fs::write(&path, &file.to_string()[..100]).unwrap();
+    package.expect(&[], false, "restore it from version control");
+}
+
+#[test]
+#[ignore = "needs strace"]
+fn a_test_fails_where_ptrace_is_refused() {
+    let mut strace = Command::new("strace");
+    strace.args(["-f", "-o", "/dev/null"]).arg(env::current_exe().unwrap()).args([TEST, "--exact"]);
+    let (has_passed, output) = Package::new().run(strace, &[]);
+    assert!(!has_passed && output.contains("no cluster can run here"), "{output}");
+}

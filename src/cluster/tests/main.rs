@@ -1,0 +1,7 @@
+//! Tests of `seedbed-cluster`. The services on axum and the races are in `sim-tests/services`.
+
+mod from_cargo;
+mod histories;
+mod oracles;
+mod service;
+mod single;

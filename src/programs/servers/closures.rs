@@ -1,0 +1,52 @@
+//! What a node that runs a closure of `seedbed-cluster` writes to its standard output, besides the
+//! answers of a client.
+//!
+//! Such a node is a test program, and libtest prints before the closure begins. So the lines before
+//! [`Report::Start`] are dropped. From then on, the closure's own output goes to standard error.
+
+use std::fmt::{self, Display};
+
+use serde::{Deserialize, Serialize};
+
+/// The property that no thread of a closure panics.
+pub const NO_PANIC: &str = "no node panics";
+
+/// A line of JSON from the node of a closure.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Report {
+    /// The closure begins.
+    Start,
+    /// A thread has panicked. It waits for ever, so a core file has its stack.
+    Panic(Panic),
+}
+
+/// A line of a source file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Location {
+    pub file: String,
+    #[serde(alias = "begin_line")]
+    pub line: u64,
+}
+
+impl Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
+/// The message of a panic, and where the panic is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Panic {
+    pub message: String,
+    pub location: Location,
+}
+
+/// The rest of a sentence that begins with the name of the node.
+impl Display for Panic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines = Vec::from_iter(self.message.lines().map(str::trim));
+        write!(f, "panics at {}: {}", self.location, lines.join("; "))
+    }
+}
