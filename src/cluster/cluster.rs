@@ -258,7 +258,7 @@ impl<O: Object> Cluster<O> {
     }
 
     /// Lets servers catch panics on purpose. Only a panic that ends a server's closure is then a
-    /// violation, and that of a task is not.
+    /// violation, and that of a task is not. In a cluster without servers, this is about its clients.
     pub fn may_catch_panics(self) -> Self {
         self.with(|it| it.may_catch_panics = true)
     }

@@ -9,7 +9,7 @@ use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::settings::{Distribution, Settings};
 use seedbed_programs::servers::cluster::{Cluster, Source};
 use seedbed_programs::servers::template::literal;
-use seedbed_programs::servers::{Origin, Test};
+use seedbed_programs::servers::{Origin, Test, Trace};
 use toml::{Table, Value};
 
 use crate::node::{self, Main, Node};
@@ -23,7 +23,8 @@ const INHERITED: [&str; 2] = ["CARGO_MANIFEST_DIR", "LD_LIBRARY_PATH"];
 /// The further variables of the test that each node gets in a replay. A line in a log shifts a run,
 /// so the runs of seeds must not depend on them.
 const INHERITED_IN_REPLAY: [&str; 2] = ["RUST_BACKTRACE", "RUST_LOG"];
-/// The factor by which the limits of a replay are higher, since a backtrace reads debug information.
+/// The factor by which the limits are higher in the replay of a panic. Its backtrace may read much
+/// debug information.
 const REPLAY_ALLOWANCE: u32 = 4;
 
 /// What some nodes run.
@@ -106,12 +107,13 @@ impl Definition {
 
     /// Runs the closure of the node `name` in this process.
     pub fn run_node(self, name: &str) -> ! {
+        let has_servers = self.groups.iter().any(|group| group.port.is_some());
         for Group { names, port, program } in self.groups {
             if let Some(index) = names.iter().position(|own| own == name)
                 && let Program::Closure(main) = program
             {
                 let node = Node { names, index, port: port.unwrap_or(0) };
-                node::run(node, main, self.may_catch_panics && port.is_some());
+                node::run(node, main, self.may_catch_panics && (port.is_some() || !has_servers));
             }
         }
         panic!("the test builds another cluster in its node {name}: that has no such closure")
@@ -170,7 +172,13 @@ impl Definition {
     }
 
     /// The test of the harness for this cluster, which is in the `#[test]` `origin` of `package`.
-    pub fn test(&self, package: &Package, origin: Origin, is_replay: bool) -> Result<Test, String> {
+    /// `replayed` is the trace that it is to replay, if any.
+    pub fn test(
+        &self,
+        package: &Package,
+        origin: Origin,
+        replayed: Option<&Trace>,
+    ) -> Result<Test, String> {
         if self.clients().next().is_none() || self.groups.iter().any(|it| it.names.is_empty()) {
             return Err(
                 "a cluster needs a client, and each of its closures needs a node".to_owned()
@@ -178,9 +186,11 @@ impl Definition {
         }
         let mut name = origin.name.replace("::", "-");
         name.extend((origin.position > 0).then(|| format!("-{}", origin.position + 1)));
-        let (path, text) = (package.folder.join(name + ".toml"), self.file(&origin, is_replay)?);
+        let (path, text) =
+            (package.folder.join(name + ".toml"), self.file(&origin, replayed.is_some())?);
         let cluster = Cluster::new(Source { path, text, set: Vec::new() }, &self.settings)?;
-        let factor = if is_replay { REPLAY_ALLOWANCE } else { 1 };
+        let has_panic = replayed.is_some_and(|trace| trace.run.panic().is_some());
+        let factor = if has_panic { REPLAY_ALLOWANCE } else { 1 };
         let limits = Limits {
             memory_max: self.limits.memory_max.saturating_mul(factor.into()),
             cpu_max: self.limits.cpu_max.saturating_mul(factor),

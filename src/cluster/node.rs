@@ -5,7 +5,7 @@ use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::panic::{self, PanicHookInfo};
 use std::process::{self, ExitCode};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{env, io, thread};
 
 use seedbed_programs::servers::closures::{Location, Panic, Report};
@@ -107,21 +107,52 @@ fn fail(panic: Panic) -> ! {
     }
 }
 
+/// The last panic of a node whose closure may catch panics.
+static LAST_PANIC: Mutex<Option<Panic>> = Mutex::new(None);
+
+fn last_panic() -> MutexGuard<'static, Option<Panic>> {
+    LAST_PANIC.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The part of the panic hook that reports a panic. A service may replace the hook by its own, which
+/// drops this value. That hook is then extended, too.
+struct PanicReporter {
+    may_catch_panics: bool,
+}
+
+impl PanicReporter {
+    /// Extends the current hook.
+    fn install(self) {
+        let current = panic::take_hook();
+        panic::set_hook(Box::new(move |info| {
+            current(info);
+            self.note(panic_of(info));
+        }));
+    }
+
+    fn note(&self, panic: Panic) {
+        match self.may_catch_panics {
+            true => *last_panic() = Some(panic),
+            false => fail(panic),
+        }
+    }
+}
+
+impl Drop for PanicReporter {
+    fn drop(&mut self) {
+        // A panicking thread can't change the hook.
+        if !thread::panicking() {
+            PanicReporter { may_catch_panics: self.may_catch_panics }.install();
+        }
+    }
+}
+
 /// Runs `main` as the closure of `node`, and exits. If `may_catch_panics`, only a panic that ends
 /// the closure is reported. Otherwise each one is, since tokio catches the panic of a task.
 pub(crate) fn run(node: Node, main: Main, may_catch_panics: bool) -> ! {
-    static LAST_PANIC: Mutex<Option<Panic>> = Mutex::new(None);
-    let last_panic = || LAST_PANIC.lock().unwrap_or_else(PoisonError::into_inner);
     REPORTS.get_or_init(|| take_stdout().expect("a node has a standard output"));
     report(&Report::Start);
-    let print = panic::take_hook();
-    panic::set_hook(Box::new(move |info| {
-        print(info);
-        match may_catch_panics {
-            true => *last_panic() = Some(panic_of(info)),
-            false => fail(panic_of(info)),
-        }
-    }));
+    PanicReporter { may_catch_panics }.install();
     // The test's own thread may be inside a runtime, and has a small stack.
     let builder = thread::Builder::new().name(node.name().to_owned()).stack_size(STACK_SIZE);
     let ended = builder.spawn(|| main(node)).expect("a node can start a thread").join();

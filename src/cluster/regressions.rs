@@ -8,7 +8,8 @@ use std::sync::{Mutex, PoisonError};
 
 use seedbed_libtest::commands::quoted_path;
 use seedbed_libtest::listed_tests;
-use seedbed_libtest::package::{Package, default_corpus};
+use seedbed_libtest::manifest::{Manifest, is_named};
+use seedbed_libtest::package::{Package, default_corpus, is_locked};
 use seedbed_programs::harness::settings::name_of;
 use seedbed_programs::harness::store::{Saved, Store, write};
 use seedbed_programs::harness::test::Test as _;
@@ -38,7 +39,8 @@ impl Drop for Unreached {
     fn drop(&mut self) {
         for path in &self.0 {
             warn(&format!(
-                "{} was not replayed: its test has ended before its cluster",
+                "{} was not replayed: its test has ended before its cluster. If that has moved, change \
+                 `position` in the file",
                 path.display()
             ));
         }
@@ -67,9 +69,34 @@ fn files_below(folder: &Path, depth: usize) -> BTreeSet<PathBuf> {
     paths.filter(is_visible).flat_map(expand).collect()
 }
 
-/// Whether two clusters are in one test.
-pub(crate) fn is_same_test(one: &Origin, other: &Origin) -> bool {
-    (&one.package, &one.target, &one.name) == (&other.package, &other.target, &other.name)
+/// Whether the cluster of a trace, `stored`, is in the running test `own`. A test program that cargo
+/// has not started does not know its package.
+pub(crate) fn is_in_test(stored: &Origin, own: &Origin) -> bool {
+    (&stored.target, &stored.name) == (&own.target, &own.name)
+        && (own.package.is_empty() || stored.package == own.package)
+}
+
+/// Whether the package in `folder` may have a test program with the name `target`.
+fn has_target(folder: &Path, target: &str) -> bool {
+    let manifest = Manifest::of(folder);
+    let folders = ["tests", "examples", "benches", "src/bin"].map(|name| folder.join(name));
+    let mut entries = folders.iter().flat_map(|it| it.read_dir().into_iter().flatten().flatten());
+    manifest.package_name().is_none_or(|name| is_named(name, target))
+        || !manifest.tables_of_target(target).is_empty()
+        || entries.any(|it| {
+            is_named(&it.path().file_stem().unwrap_or_default().to_string_lossy(), target)
+        })
+}
+
+/// Whether the test of a trace, `stored`, no longer exists, as far as the test `own` can tell.
+fn is_gone(package: &Package, stored: &Origin, own: &Origin) -> bool {
+    if stored.package != own.package {
+        !own.package.is_empty() && !is_locked(package.root(), &stored.package)
+    } else if stored.target != own.target {
+        !has_target(&package.folder, &stored.target)
+    } else {
+        listed_tests::contains(package, &stored.name) == Some(false)
+    }
 }
 
 /// The regression traces of the cluster at `own`. Warns of those that no test replays.
@@ -88,24 +115,22 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Vec<PathBuf>, 
             continue;
         };
         let header: Header = Test::FORMAT.parse(&text).map_err(|wrong| damaged(&wrong))?;
-        let is_gone = |origin: &Origin| {
-            (&origin.package, &origin.target) == (&own.package, &own.target)
-                && listed_tests::contains(package, &origin.name) == Some(false)
-        };
         match header.test {
-            Some(origin) if is_same_test(&origin, own) && origin.position == own.position => {
+            Some(origin) if is_in_test(&origin, own) && origin.position == own.position => {
                 files.push(path);
             }
-            Some(origin) if is_same_test(&origin, own) && origin.position > own.position => {
+            Some(origin) if is_in_test(&origin, own) && origin.position > own.position => {
                 unreached.push(path);
             }
-            Some(origin) if is_gone(&origin) => warn(&format!(
-                "{} is not replayed, because there is no test `{}`. To assign it, run: \
+            Some(origin) if is_gone(package, &origin, own) => warn(&format!(
+                "{} is not replayed, because `{}` has no test `{}`. To assign it, run: \
                  SEEDBED_KEEP={} cargo test TEST",
                 path.display(),
+                [&*origin.package, &origin.target].join("::"),
                 origin.name,
                 quoted_path(&path)
             )),
+            None => warn(&format!("{} is not replayed: it names no test", path.display())),
             _ => {}
         }
     }
@@ -117,12 +142,17 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Vec<PathBuf>, 
 pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result<(), String> {
     let names = |test: &Test| Vec::from_iter(test.cluster.nodes.iter().map(|it| it.name.clone()));
     let mut kinds = saved.trace.plan.faults.iter().map(|planned| planned.fault.kind());
+    let (new, old) = (&test.cluster, &saved.test.cluster);
+    let of_nodes = saved.trace.plan.faults.iter().filter(|planned| planned.fault.links().is_none());
+    let mut hit = of_nodes.flat_map(|planned| planned.fault.nodes());
     let reason = if names(test) != names(&saved.test) || !test.is_valid(&saved.trace.plan) {
         format!("it needs the nodes {}", names(&saved.test).join(", "))
-    } else if test.cluster.object != saved.test.cluster.object {
+    } else if (&new.object, &new.operations) != (&old.object, &old.operations) {
         "its clients get other calls".to_owned()
     } else if let Some(kind) = kinds.find(|kind| !test.settings().nemesis.contains(kind)) {
         format!("it needs the fault {}", name_of(&kind))
+    } else if let Some(node) = hit.find(|node| !new.targets.nodes.contains(node)) {
+        format!("it needs a fault at {}, which is spared", new.name_of(node))
     } else {
         return Ok(());
     };

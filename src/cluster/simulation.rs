@@ -115,7 +115,7 @@ fn requested_replay(
         };
     };
     let Some(saved) = read_requested("SEEDBED_REPLAY", &path)? else { return Ok(None) };
-    let origin = saved.test.origin.as_ref().filter(|origin| regressions::is_same_test(origin, own));
+    let origin = saved.test.origin.as_ref().filter(|origin| regressions::is_in_test(origin, own));
     if origin.is_none() {
         let (path, name) = (path.display(), &own.name);
         warn(&format!(
@@ -134,7 +134,11 @@ pub(crate) fn run(
     let package = Package::current();
     let origin = running_test(&package, position)?;
     let replay = requested_replay(&package, &origin)?;
-    let test = definition.test(&package, origin.clone(), replay.is_some())?;
+    let test = definition.test(
+        &package,
+        origin.clone(),
+        replay.as_ref().map(|(_, saved)| &saved.trace),
+    )?;
     let commands = test.find_programs()?;
     SIMULATIONS.fetch_add(1, Ordering::Relaxed);
     let mut simulation = Simulation { package, origin, test, commands };

@@ -181,13 +181,16 @@ fn a_kept_failure_is_found_again_after_an_edit() {
     package.expect(&[], true, "replayed: 1 regression trace");
     package.expect(&[(VARIANT, "renamed")], false, "it needs the nodes s1, c1");
 
-    file["test"]["name"] = "its_old_name".into();
-    fs::write(&path, format!("\u{feff}{file}\r\n")).unwrap();
-    let orphaned = package.expect(&[], true, "there is no test `its_old_name`");
-    assert!(!orphaned.contains("replayed: 1"), "{orphaned}");
+    for part in ["name", "target", "package"] {
+        let mut renamed = file.clone();
+        renamed["test"][part] = "old_name".into();
+        fs::write(&path, format!("\u{feff}{renamed}\r\n")).unwrap();
+        let orphaned = package.expect(&[], true, "To assign it, run");
+        assert!(orphaned.contains("old_name") && !orphaned.contains("replayed: 1"), "{orphaned}");
+    }
     package.expect(&[("SEEDBED_KEEP", path.to_str().unwrap())], true, "replayed: 1 regression");
 
-    (file["test"]["name"], file["test"]["position"]) = (TEST.into(), 1.into());
+    file["test"]["position"] = 1.into();
     fs::write(&path, file.to_string()).unwrap();
     package.expect(&[], true, "its test has ended before its cluster");
     fs::write(&path, &file.to_string()[..100]).unwrap();

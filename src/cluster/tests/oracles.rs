@@ -53,6 +53,24 @@ fn the_panic_of_a_task_is_a_violation_unless_servers_may_catch_it() {
 }
 
 #[test]
+fn a_panic_is_seen_although_the_service_sets_its_own_hook() {
+    let cluster = short().servers(["s1"], PORT, async |node| {
+        std::panic::set_hook(Box::new(|_| eprintln!("the first hook")));
+        drop(std::panic::take_hook());
+        std::panic::set_hook(Box::new(|_| eprintln!("the second hook")));
+        serve(node, panics_at_three).await;
+    });
+    cluster.clients(1, ask_in_each_step).simulate(SEED).assert_panics("the third request");
+}
+
+#[test]
+#[should_panic = "no step after the recovery"]
+fn a_test_whose_clients_leave_before_the_recovery_is_vacuous() {
+    let cluster = echo().blocking_clients(1, |client| client.take(15).for_each(|step| step.ok()));
+    cluster.rate(20.0).faults([Fault::Crash]).simulate(SEED).assert_holds();
+}
+
+#[test]
 fn the_code_after_the_steps_runs_when_the_faults_have_ended() {
     let cluster = echo().faults([Fault::Crash]).clients(1, async |client| {
         ask_in_each_step(client).await;

@@ -69,3 +69,12 @@ fn an_error_is_a_violation() {
     let cluster = Cluster::blocking_single(|| Err::<(), _>("it fails"));
     cluster.simulate(0..1).assert_violated("clients exit with 0");
 }
+
+#[test]
+fn a_closure_may_catch_a_panic_if_the_test_says_so() {
+    let cluster = || {
+        Cluster::blocking_single(|| assert!(thread::spawn(|| panic!("on purpose")).join().is_err()))
+    };
+    cluster().simulate(0..1).assert_panics("on purpose");
+    cluster().may_catch_panics().simulate(0..1).assert_holds();
+}

@@ -36,6 +36,10 @@ const SHARES: [(Option<SiteKind>, u64); 7] = [
     (Some(SiteKind::AfterStore), 3),
 ];
 
+/// One in `RUNTIME_ONE_IN` draws may choose an instruction of Go's runtime, which has most of a Go
+/// program's atomic instructions. The races in the program's own code need the others.
+const RUNTIME_ONE_IN: u64 = 4;
+
 /// A preemption that a plan schedules at a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedPreemption {
@@ -51,6 +55,13 @@ pub struct PlannedPreemption {
 /// them.
 #[derive(Default)]
 pub struct PreemptionPoints(Vec<Site>);
+
+fn is_in_go_runtime(site: &Site) -> bool {
+    let function = site.function.as_deref().unwrap_or_default();
+    ["runtime.", "runtime/", "internal/runtime/"]
+        .iter()
+        .any(|package| function.starts_with(package))
+}
 
 /// Draws a number below a power of two, whose exponent is drawn from 1 to `exponent_max`.
 fn of_any_magnitude(exponent_max: u64, random: &mut Random) -> u64 {
@@ -78,14 +89,17 @@ impl PreemptionPoints {
     pub fn draw(&self, random: &mut Random, calm: Time) -> Preemption {
         let mut kinds = SHARES.iter().flat_map(|(kind, share)| (0..*share).map(|_| *kind));
         let kind = kinds.nth(random.index(kinds.clone().count())).flatten();
-        let site = self.draw_site(&|site| Some(site.kind) == kind, random);
+        let avoids_runtime = !self.0.is_empty() && !random.one_in(RUNTIME_ONE_IN);
+        let fits =
+            |site: &Site| Some(site.kind) == kind && !(avoids_runtime && is_in_go_runtime(site));
+        let site = self.draw_site(&fits, random);
         let skips = match site.as_ref().map(|site| site.kind) {
             None => random.below(6),
             // A breakpoint can't be stepped over at a system call.
             Some(SiteKind::SystemCall) => 0,
+            Some(_) if random.one_in(3) => 0,
             // Without inlining, all locks of a program share one such instruction.
             Some(SiteKind::Atomic | SiteKind::AfterAtomic) => of_any_magnitude(7, random),
-            Some(_) if random.one_in(2) => 0,
             Some(_) => of_any_magnitude(5, random),
         };
         let long = LONG_DELAY_MIN + random.below(LONG_DELAY_MAX - LONG_DELAY_MIN);

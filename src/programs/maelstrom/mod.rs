@@ -28,7 +28,8 @@
 //!   for 0.15 ms, or for 6 to 25 ms, while the others run. Long stops take at most a tenth of a
 //!   node's time, and show in the highest latencies.
 //! - A coverage run of about 100 calls finds the atomic instructions, the system calls, and the
-//!   instructions that write memory outside the stack. A thread stops just before or after one.
+//!   instructions that write memory outside the stack. A thread stops just before or after one,
+//!   and seldom in Go's runtime.
 //!   A pass says how many preemptions it had, and at how many instructions.
 //!
 //! # Traces

@@ -111,8 +111,14 @@ fn keep_core(shrinker: &mut Shrinker<'_>) {
     });
 }
 
-/// Removes clients that get no call of the workload.
+/// Removes clients that get no call of the workload. A self-checking one stays: another client may
+/// depend on it, and would then fail for another reason.
 fn remove_clients(shrinker: &mut Shrinker<'_>) {
-    let remove = |plan: &mut Plan, number: usize| _ = plan.clients.remove(number);
+    let cluster = &shrinker.test.cluster;
+    let remove = |plan: &mut Plan, number: usize| {
+        if !cluster.is_self_checking(plan.clients[number]) {
+            plan.clients.remove(number);
+        }
+    };
     while shrinker.try_changes(shrinker.best.plan.clients.len(), &[], &remove).is_some() {}
 }

@@ -89,8 +89,14 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
             test.workload.as_ref().is_some_and(|workload| workload.final_read().is_some())
                 || run.events.iter().any(|timed| timed.event == Event::FinalPhase)
         }
-        // Clients that take steps may all have exited before.
-        None => run.calls.iter().any(Call::is_final),
+        // Clients that take steps may all have exited before, if there is nothing to recover from.
+        None => {
+            let has =
+                |is_it: fn(&Event) -> bool| run.events.iter().any(|timed| is_it(&timed.event));
+            run.calls.iter().any(Call::is_final)
+                || has(|it| *it == Event::FinalPhase)
+                    && has(|it| matches!(it, Event::FaultBegins(_)))
+        }
     };
     let reason = match test.cluster.object {
         Some(_) => kind.to_string(),

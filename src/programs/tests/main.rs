@@ -30,6 +30,7 @@ mod refinement;
 mod server_nodes;
 mod servers;
 mod skips;
+mod steps;
 mod tasks;
 mod traces;
 mod workloads;
@@ -76,6 +77,7 @@ fn main() -> ExitCode {
         refinement::all,
         servers::all,
         skips::all,
+        steps::all,
         tasks::all,
         traces::all,
         workloads::all,

@@ -82,6 +82,7 @@ enum Aspect {
     Flow,
     Address,
     Store,
+    Atomic,
 }
 
 /// The number of comparisons of each aspect, and the address of an instruction for each kind of
@@ -109,6 +110,13 @@ impl Comparison {
                 let agrees = partial.operand_address(&registers).is_some_and(is_near);
                 self.note(Aspect::Address, &whole, agrees);
             }
+            let exchanges =
+                whole.mnemonic() == Mnemonic::Xchg && whole.op0_kind() == OpKind::Memory;
+            self.note(
+                Aspect::Atomic,
+                &whole,
+                partial.is_atomic() == (whole.has_lock_prefix() || exchanges),
+            );
             if partial.is_shared_store(&registers) {
                 let only_reads = |access| matches!(access, OpAccess::Read | OpAccess::CondRead);
                 let used = factory.info(&whole).used_memory();
@@ -137,7 +145,7 @@ fn compared(tamper: fn(&[u8]) -> &[u8]) -> Comparison {
 fn the_decoder_agrees_with_iced_x86() {
     let Comparison { counts, disagreements } = compared(|bytes| bytes);
     assert!(disagreements.is_empty(), "{disagreements:#x?}");
-    for aspect in [Aspect::Flow, Aspect::Address, Aspect::Store] {
+    for aspect in [Aspect::Flow, Aspect::Address, Aspect::Store, Aspect::Atomic] {
         assert!(counts[&aspect] > 10_000, "{counts:?}");
     }
 }
@@ -146,5 +154,8 @@ fn the_decoder_agrees_with_iced_x86() {
 fn a_decoder_that_skips_the_first_byte_disagrees_in_every_aspect() {
     let disagreements = compared(|bytes| &bytes[1..]).disagreements;
     let aspects = BTreeSet::from_iter(disagreements.keys().map(|(aspect, _)| *aspect));
-    assert_eq!(Vec::from_iter(aspects), [Aspect::Flow, Aspect::Address, Aspect::Store]);
+    assert_eq!(
+        Vec::from_iter(aspects),
+        [Aspect::Flow, Aspect::Address, Aspect::Store, Aspect::Atomic]
+    );
 }

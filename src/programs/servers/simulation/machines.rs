@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::hash::Hash;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use seedbed_supervisor::disk::Disk;
 use seedbed_supervisor::local::{Boot, Denial, Devices, LocalProcess, Namespace};
@@ -31,6 +32,10 @@ const UPTIME_AFTER_REBOOT: Range<Time> = 2 * SECOND..20 * SECOND;
 const START_SPAN: Time = 100 * MILLISECOND;
 /// The cost of starting a node for the budget of shrinking, in steps.
 const START_WORK: u64 = 500;
+
+/// The further CPU time of a step with coverage. The limit counts the tracer's time, too, and where
+/// it struck would decide which preemption points are found.
+const COVERAGE_TIME: Duration = Duration::from_secs(60);
 
 /// The amount of output of all nodes at which a run ends as incomplete.
 const RECORDED_BYTES_MAX: usize = 200_000_000;
@@ -286,7 +291,10 @@ impl Simulation<'_> {
         let Some(process) = machine.process.as_mut().filter(|_| is_running) else { return Ok(()) };
         let coverage = self.coverage.get_mut(&self.cluster.nodes[node].group);
         let output = match coverage.filter(|_| self.cluster.preempted_nodes().contains(&node)) {
-            Some(coverage) => process.step_with_coverage(self.now * NANOSECONDS, coverage),
+            Some(coverage) => {
+                process.set_cpu_max(self.test.limits.of_step(true) + COVERAGE_TIME);
+                process.step_with_coverage(self.now * NANOSECONDS, coverage)
+            }
             None => process.step(self.now * NANOSECONDS),
         };
         (machine.unsupported_call, machine.denials) = (output.unsupported_call, output.denials);
