@@ -7,15 +7,15 @@ fn each_deposit_counts_once() {
     Cluster::new()
         .servers(["bank"], 80, async |node| bank::serve(node.listen_address()).await)
         .clients(2, async |mut client| {
-            let (bank, mut sent) = (bank::Client::new("http://bank"), 0);
+            let (bank, mut count) = (bank::Client::new("http://bank"), 1);
             while let Some(step) = client.next().await {
-                sent += 1;
-                let Some(balance) = bank.deposit(client.name(), sent).await else { continue };
-                assert!(balance <= sent, "{sent} deposits give {balance}");
+                let Some(balance) = bank.deposit(client.name(), count).await else { continue };
+                assert!(balance == count, "deposit {count} gives the balance {balance}");
+                count += 1;
                 step.ok();
             }
         })
-        .faults([Fault::Partition, Fault::Crash])
+        .faults([Fault::Partition, Fault::Loss, Fault::Crash])
         .simulate(0..20)
         .assert_holds();
 }

@@ -14,6 +14,9 @@ use crate::simulation::{CORE_VARIABLE, Finding, Simulation, Source};
 /// The steps that all runs of shrinking may take together, which are about a hundred runs.
 const SHRINKING_STEPS: u64 = 300_000;
 
+/// The most steps of a regression trace that is not shrunk again.
+const SMALL: usize = 10;
+
 /// The lines of a report: its first one, its notes, and lines that are laid out already.
 pub(crate) fn text(heading: &str, notes: &[String], listing: &[String]) -> String {
     let notes = notes.iter().map(|note| format!("  {}", excerpt(note, 2_000)));
@@ -65,7 +68,7 @@ fn save(simulation: &Simulation, trace: &Trace, test: &TestCommand) -> Result<Ve
     let mut lines = vec![format!("trace:   {}", quoted_path(&path))];
     lines.extend(files.page.map(|page| format!("view:    {}", quoted_path(&page))));
     lines.push(format!("replay:  {replay}"));
-    lines.push(format!("debug:   {CORE_VARIABLE}={node} {replay}"));
+    lines.push(format!("debug:   RUST_BACKTRACE=1 {CORE_VARIABLE}={node} {replay}"));
     Ok(lines)
 }
 
@@ -77,11 +80,16 @@ pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
     };
     let (is_violated, is_replay) =
         (verdict.violation().is_some(), matches!(source, Source::Replay(_)));
-    let original = (is_violated && !is_replay).then(|| {
+    let is_small = matches!(source, Source::Kept(_)) && trace.plan.calls.len() <= SMALL;
+    let original = (is_violated && !is_replay && !is_small).then(|| {
         let Trace { from, verdict, plan, run, .. } = &trace;
         Trace::stored(from.clone(), verdict.clone(), plan.clone(), run.clone())
     });
     if original.is_some() {
+        regressions::warn(&format!(
+            "`{}` fails, and its run is being shrunk",
+            simulation.origin.name
+        ));
         let budget = Budget {
             steps: SHRINKING_STEPS,
             jobs: simulation.jobs(),

@@ -50,7 +50,7 @@
 //! | `steps end` | a step, or the last checks, outlast the [`step_timeout`](Cluster::step_timeout) |
 //! | `the cluster serves calls when it has no fault` | no step of a client is ok after the recovery |
 //! | `clients exit with 0` | a client's closure returns an error, or its process is killed |
-//! | `nodes keep running` | a server returns, or its process ends |
+//! | `nodes keep running` | a server returns or exits, even when its last client has left |
 //! | `servers get ready after a restart` | a server does not listen 20 seconds after the faults |
 //! | `nodes stay within their limits` | a node exceeds its limit on CPU time or memory |
 //! | the message of an assertion | an *always* of the Antithesis SDK is false, or an *unreachable* is reached |

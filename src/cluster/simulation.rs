@@ -192,18 +192,19 @@ impl Simulation {
     }
 
     /// Runs the plan of `saved` under the schedules up to `last`. Returns the first run that is
-    /// violated or incomplete, and whether any run has a call that has succeeded.
-    fn search(&self, saved: &Saved<Test>, last: u32) -> Result<(Option<Trace>, bool), String> {
-        let (mut found, mut has_success) = (None, false);
+    /// violated or incomplete, or else the best one that is not.
+    fn search(&self, saved: &Saved<Test>, last: u32) -> Result<Trace, String> {
+        let rank = |trace: &Trace| (has_failed(trace), has_success(trace));
+        let mut shown: Option<Trace> = None;
         let (what, how) = ((&self.commands, &saved.trace.plan), (0..last + 1, self.jobs()));
         self.test.run_schedules(what, how, &mut |trace| {
-            has_success |= trace.run.calls.iter().any(|call| call.has_succeeded());
-            let has_failed =
-                matches!(trace.verdict, Verdict::Violated(_) | Verdict::Incomplete { .. });
-            found = has_failed.then_some(trace);
-            !has_failed
+            let goes_on = !has_failed(&trace);
+            if Some(rank(&trace)) > shown.as_ref().map(rank) {
+                shown = Some(trace);
+            }
+            goes_on
         })?;
-        Ok((found, has_success))
+        shown.ok_or_else(|| "the replay is interrupted".to_owned())
     }
 
     fn finding(&self, trace: Trace, notes: Vec<String>, source: Source) -> Finding {
@@ -216,18 +217,16 @@ impl Simulation {
         let saved = Saved::read(path).ok_or_else(|| format!("{} is gone", path.display()))??;
         regressions::check_fit(&self.test, &saved, path)?;
         let schedules = share_of(&saved).map_or(REPLAY_SCHEDULES, Share::needed);
-        let (found, has_success) = self.search(&saved, schedules)?;
-        if found.is_none()
-            && !has_success
-            && saved.trace.run.calls.iter().any(|it| it.has_succeeded())
-        {
+        let trace = self.search(&saved, schedules)?;
+        if !has_failed(&trace) && !has_success(&trace) && has_success(&saved.trace) {
             return Err(format!(
                 "{} no longer tests anything: none of its steps is ok. Find its failure again, or \
                  delete it",
                 path.display()
             ));
         }
-        Ok(found.map(|trace| self.finding(trace, Vec::new(), Source::Kept(path.to_owned()))))
+        let source = Source::Kept(path.to_owned());
+        Ok(has_failed(&trace).then(|| self.finding(trace, Vec::new(), source)))
     }
 
     /// Replays the trace that `SEEDBED_REPLAY` names. If its violation is gone, that may be due to
@@ -239,21 +238,17 @@ impl Simulation {
         let mut notes = Vec::new();
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
             let schedules = share_of(saved).map_or(REPLAY_SCHEDULES, Share::needed);
-            match self.search(saved, schedules)? {
-                (Some(found), _) => {
-                    notes
-                        .push("the recorded schedule passes now, but this one does not".to_owned());
-                    trace = found;
-                }
-                (None, has_success) => {
-                    notes.push(format!(
-                        "the file records a violation of \"{property}\", which no longer occurs, not \
-                         even under {schedules} other schedules"
-                    ));
-                    // A shrunk plan may have too few steps for a pass.
-                    if has_success || saved.trace.run.calls.is_empty() {
-                        trace.verdict = Verdict::Holds;
-                    }
+            trace = self.search(saved, schedules)?;
+            if has_failed(&trace) {
+                notes.push("the recorded schedule passes now, but this one does not".to_owned());
+            } else {
+                notes.push(format!(
+                    "the file records a violation of \"{property}\", which no longer occurs, not even \
+                     under {schedules} other schedules"
+                ));
+                // A shrunk plan may have too few steps for a pass.
+                if has_success(&trace) {
+                    trace.verdict = Verdict::Holds;
                 }
             }
         }
@@ -293,4 +288,14 @@ impl Simulation {
 /// Under how many other schedules a trace has failed, if it has been kept.
 fn share_of(saved: &Saved<Test>) -> Option<Share> {
     saved.test.origin.as_ref()?.share
+}
+
+/// Whether a run is violated or incomplete.
+fn has_failed(trace: &Trace) -> bool {
+    matches!(trace.verdict, Verdict::Violated(_) | Verdict::Incomplete { .. })
+}
+
+/// Whether any step or call of a run has succeeded.
+fn has_success(trace: &Trace) -> bool {
+    trace.run.calls.iter().any(|call| call.has_succeeded())
 }

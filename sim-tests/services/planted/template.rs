@@ -24,7 +24,7 @@ fn its_bug_is_found_and_kept_and_its_fix_holds() {
     assert!(created.expect("`cargo build` in the repository builds the command").success());
     let (has_passed, output) = cargo_test(&folder);
     assert!(
-        !has_passed && output.contains("deposits give") && output.contains("kept: "),
+        !has_passed && output.contains("gives the balance") && output.contains("kept: "),
         "{output}"
     );
 

@@ -1,6 +1,8 @@
 //! Each property can be violated, and a test without evidence does not pass.
 
 use std::future::pending;
+use std::io;
+use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
 use seedbed_cluster::{Client, Cluster, Fault};
@@ -136,6 +138,18 @@ fn a_server_must_not_return_unless_it_is_restarted() {
     };
     cluster().simulate(SEED).assert_violated("nodes keep running");
     cluster().restart_after_exit().simulate(SEED).assert_holds();
+}
+
+#[test]
+fn a_server_must_outlive_its_last_client() {
+    let cluster = short().blocking_servers(["s1"], PORT, |node| {
+        let (mut stream, _) = TcpListener::bind(node.listen_address())?.accept()?;
+        io::copy(&mut stream, &mut io::sink()).map(drop)
+    });
+    let cluster = cluster.blocking_clients(1, |client| {
+        TcpStream::connect(("s1", PORT)).map(|_stream| client.for_each(|step| step.ok()))
+    });
+    cluster.simulate(SEED).assert_violated("nodes keep running");
 }
 
 #[test]

@@ -43,7 +43,9 @@ pub fn operation(call: &Call) -> String {
     if !call.request["value"].is_null() {
         text += &format!(" {}", shown(&call.request["value"]));
     }
-    let Some(end) = &call.end else { return excerpt(&text, usize::MAX) + " -> no answer" };
+    // A step may be open because its client panics at the answer that it has got.
+    let open = if call.function() == "step" { " -> not ended" } else { " -> no answer" };
+    let Some(end) = &call.end else { return excerpt(&text, usize::MAX) + open };
     let error = end.response["error"].as_str().map(|error| format!(" ({})", excerpt(error, 100)));
     let result = match (end.outcome, end.response.get("value")) {
         (Outcome::Ok, Some(value)) if *value != call.request["value"] || value.is_null() => {

@@ -145,7 +145,7 @@ enum Pending {
     /// The load is over, and the recovery begins if the commands of the user's faults have ended.
     EndOfLoad,
     FinalPhase,
-    /// The time for the last calls is over. This event only advances the clock.
+    /// The time for the last calls, or for the servers to settle, is over. This event only advances the clock.
     Deadline,
 }
 
@@ -425,6 +425,7 @@ impl<'a> Simulation<'a> {
         let Phase::Ending { deadline } = self.phase else { return false };
         (self.now >= deadline || self.are_clients_done())
             && self.final_calls.are_done()
+            && self.now >= self.final_calls.settled
             && self.machines.iter().all(|machine| machine.ready_timeout.is_none())
     }
 

@@ -14,6 +14,9 @@ use crate::servers::workload::{Callers, FinalCall};
 
 /// The time after which a final call that is not served is made again.
 const RETRY_DELAY: Time = SECOND;
+/// The time for which a run goes on after a self-checking client has exited. So a server that fails
+/// when a connection closes does so in every run, and not only if the close wins a race with the end.
+const SETTLING: Time = SECOND / 5;
 /// The attempts after which a client stops trying to release a lock.
 const RELEASE_ATTEMPTS: u32 = 3;
 
@@ -49,6 +52,8 @@ pub struct FinalCalls {
     given_up: BTreeSet<usize>,
     /// The self-checking clients whose input has ended, each with the event by which it must exit.
     exits: BTreeMap<usize, Due>,
+    /// The time by which the servers have seen the end of the last self-checking client.
+    pub settled: Time,
 }
 
 impl FinalCalls {
@@ -156,6 +161,8 @@ impl Simulation<'_> {
         self.client(client).backlog.clear();
         let timeout = self.final_calls.exits.remove(&client);
         self.queue.cancel(timeout);
+        self.final_calls.settled = self.now + SETTLING;
+        self.schedule(self.now + SETTLING, Pending::Deadline);
         if timeout.is_none() {
             let how = "exits before its last step".to_owned();
             self.record(Event::Exit { node: client, how, is_requested: false });

@@ -173,6 +173,9 @@ impl Simulation<'_> {
                     Role::Server(_) if failure.is_resource_limit() => {
                         self.violation(WITHIN_LIMITS, node, &how)
                     }
+                    Role::Server(_) if definition.is_closure && *failure == Failure::Exited(0) => {
+                        self.violation(STAYS_UP, node, "returns from its closure, or exits")
+                    }
                     Role::Server(_) if self.machines[node].starts == 1 => {
                         self.violation(STAYS_UP, node, &(how + advice_on_start(failure)))
                     }
