@@ -3,6 +3,7 @@
 
 mod assertions;
 mod check_then_act;
+mod cost;
 mod fsync;
 mod hang;
 #[path = "../http.rs"]
