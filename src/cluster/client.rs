@@ -8,8 +8,8 @@ use serde_json::Value;
 use crate::node::Node;
 use crate::reply::Step;
 
-/// What the clients of a cluster get from the seed: plain [`Steps`], or the calls of an object whose
-/// history is checked. Only this package implements the trait.
+/// What the clients of a cluster get from the seed: plain [`Steps`], or the calls of an object
+/// whose history is checked. Only this package implements the trait.
 pub trait Object: 'static {
     /// A step or a call, with the [`Reply`](crate::Reply) that ends it.
     type Call;
@@ -26,7 +26,8 @@ pub trait Object: 'static {
     fn call(request: &Value) -> Self::Call;
 }
 
-/// The default of a cluster: its clients get a [`Step`] at a time, and check the results themselves.
+/// The default of a cluster: its clients get a [`Step`] at a time, and check the results
+/// themselves.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Steps;
@@ -46,8 +47,9 @@ fn next_request() -> Option<Value> {
     Some(serde_json::from_str(&line).expect("a request is JSON"))
 }
 
-/// The client that a plain closure is to run. It is an iterator over its steps or calls, which waits
-/// for the moment of each, and ends when the faults have ended and the servers have recovered.
+/// The client that a plain closure is to run. It is an iterator over its steps or calls, which
+/// waits for the moment of each, and ends when the faults have ended and the servers have
+/// recovered.
 #[derive(Debug)]
 pub struct BlockingClient<O = Steps> {
     node: Node,

@@ -188,8 +188,8 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.settings.nemesis_interval = interval.as_secs_f64())
     }
 
-    /// Sets how many servers a pause, a crash or a power loss hits together. By default, that is any
-    /// number. The three kinds choose their servers independently, and may overlap.
+    /// Sets how many servers a pause, a crash or a power loss hits together. By default, that is
+    /// any number. The three kinds choose their servers independently, and may overlap.
     pub fn fault_targets(self, targets: impl IntoIterator<Item = Target>) -> Self {
         let targets = targets.into_iter().map(Target::of_settings).collect();
         self.with(|it| it.settings.nemesis_targets = targets)
@@ -217,8 +217,8 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.settings.rate = steps_per_second)
     }
 
-    /// Sets the mean latency of a packet, in whole milliseconds. By default, each seed takes 0, 1 or
-    /// 10 ms. A packet takes 0.2 to 0.4 ms more than its latency.
+    /// Sets the mean latency of a packet, in whole milliseconds. By default, each seed takes 0, 1
+    /// or 10 ms. A packet takes 0.2 to 0.4 ms more than its latency.
     pub fn latency(self, mean: Duration) -> Self {
         let milliseconds = i64::try_from(mean.as_millis()).unwrap_or(i64::MAX);
         self.with(|it| it.set("latencies", vec![milliseconds]))
@@ -258,7 +258,8 @@ impl<O: Object> Cluster<O> {
     }
 
     /// Lets servers catch panics on purpose. Only a panic that ends a server's closure is then a
-    /// violation, and that of a task is not. In a cluster without servers, this is about its clients.
+    /// violation, and that of a task is not. In a cluster without servers, this is about its
+    /// clients.
     pub fn may_catch_panics(self) -> Self {
         self.with(|it| it.may_catch_panics = true)
     }
@@ -268,8 +269,8 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.restarts_after_exit = true)
     }
 
-    /// Sets the CPU time for which a node may compute without waiting. The default is 5 seconds, and
-    /// a node that is starting gets 12 times as much.
+    /// Sets the CPU time for which a node may compute without waiting. The default is 5 seconds,
+    /// and a node that is starting gets 12 times as much.
     pub fn cpu_limit(self, time: Duration) -> Self {
         self.with(|it| it.limits.cpu_max = time)
     }

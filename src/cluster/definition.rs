@@ -7,6 +7,7 @@ use std::time::Duration;
 use seedbed_libtest::package::Package;
 use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::settings::{Distribution, Settings};
+use seedbed_programs::harness::verdict::WITHIN_LIMITS;
 use seedbed_programs::servers::cluster::{Cluster, Source};
 use seedbed_programs::servers::template::literal;
 use seedbed_programs::servers::{Origin, Test, Trace};
@@ -23,8 +24,8 @@ const INHERITED: [&str; 2] = ["CARGO_MANIFEST_DIR", "LD_LIBRARY_PATH"];
 /// The further variables of the test that each node gets in a replay. A line in a log shifts a run,
 /// so the runs of seeds must not depend on them.
 const INHERITED_IN_REPLAY: [&str; 2] = ["RUST_BACKTRACE", "RUST_LOG"];
-/// The factor by which the limits are higher in the replay of a panic. Its backtrace may read much
-/// debug information.
+/// The factor by which the limits are higher in a replay with backtraces, which may read much debug
+/// information.
 const REPLAY_ALLOWANCE: u32 = 4;
 
 /// What some nodes run.
@@ -189,8 +190,9 @@ impl Definition {
         let (path, text) =
             (package.folder.join(name + ".toml"), self.file(&origin, replayed.is_some())?);
         let cluster = Cluster::new(Source { path, text, set: Vec::new() }, &self.settings)?;
-        let has_panic = replayed.is_some_and(|trace| trace.run.panic().is_some());
-        let factor = if has_panic { REPLAY_ALLOWANCE } else { 1 };
+        let may_print_backtrace = env::var_os("RUST_BACKTRACE").is_some()
+            && replayed.is_some_and(|trace| trace.property() != Some(WITHIN_LIMITS));
+        let factor = if may_print_backtrace { REPLAY_ALLOWANCE } else { 1 };
         let limits = Limits {
             memory_max: self.limits.memory_max.saturating_mul(factor.into()),
             cpu_max: self.limits.cpu_max.saturating_mul(factor),

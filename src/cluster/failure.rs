@@ -39,8 +39,8 @@ fn heading(simulation: &Simulation, trace: &Trace, source: &Source) -> Option<St
     Some(format!("{what} ({}, {run})", cluster.source.name()))
 }
 
-/// Keeps a failure, and returns the lines that say so. The shrunk run is kept, unless it fails under
-/// less than half of the other schedules, and the `original` fails under more.
+/// Keeps a failure, and returns the lines that say so. The shrunk run is kept, unless it fails
+/// under less than half of the other schedules, and the `original` fails under more.
 fn keep(
     simulation: &mut Simulation,
     shrunk: &Trace,

@@ -37,9 +37,9 @@
 //! # A run
 //!
 //! 1. The servers start. When all listen at their ports, the clients start.
-//! 2. For the [`duration`](Cluster::duration), the clients get steps, and faults come and go. A step
-//!    is left out if all clients are busy. A server that has crashed starts again, with its files.
-//! 3. After the [`recovery`](Cluster::recovery), each client gets a step each second until one is ok.
+//! 2. For the [`duration`](Cluster::duration), the clients get steps, and faults come and go.
+//!    A step is left out if all clients are busy. A crashed server starts again, with its files.
+//! 3. After the [`recovery`](Cluster::recovery), each client gets a step a second until one is ok.
 //! 4. The clients get no further step, make their last checks, and return.
 //!
 //! # Properties
@@ -47,17 +47,21 @@
 //! | property | a run violates it if |
 //! |---|---|
 //! | `no node panics` | any thread or task of a closure panics |
-//! | `steps end` | a step, or the last checks, outlast the [`step_timeout`](Cluster::step_timeout) |
-//! | `the cluster serves calls when it has no fault` | no step of a client is ok after the recovery |
+//! | `steps end` | a step or the last checks outlast [`Cluster::step_timeout`] |
+//! | `the cluster serves calls when it has no fault` | a client has no ok step after the recovery |
 //! | `clients exit with 0` | a client's closure returns an error, or its process is killed |
 //! | `nodes keep running` | a server returns or exits, even when its last client has left |
 //! | `servers get ready after a restart` | a server does not listen 20 seconds after the faults |
 //! | `nodes stay within their limits` | a node exceeds its limit on CPU time or memory |
-//! | the message of an assertion | an *always* of the Antithesis SDK is false, or an *unreachable* is reached |
+//! | the message of an assertion | an Antithesis *always* is false, or an *unreachable* reached |
 //! | a consistency model | the clients' history contradicts it; see `Cluster::history` |
 //!
-//! A test is *vacuous*, and fails, if no step is ok, if one of its kinds of fault never hits anything
-//! before a step that is ok, or if a [required](Cluster::require) assertion never holds.
+//! A test is *vacuous*, and fails, if no step is ok, if one of its kinds of fault never hits
+//! anything before a step that is ok, if its clients all return before the recovery from its
+//! faults, or if a [required](Cluster::require) assertion never holds.
+//!
+//! Panics are seen through a panic hook. A service may set its own, but it must then call or drop
+//! the one that it takes. Of an outside command, only the exit is seen.
 //!
 //! # Each node runs the test again
 //!
@@ -67,9 +71,10 @@
 //! - Closures share no memory, and what the test does before `simulate` happens in every node. It
 //!   must build the same cluster there.
 //! - A node's working folder is its own, and is empty at first. It has only the variables of
-//!   [`Cluster::env`], and `CARGO_MANIFEST_DIR` and `LD_LIBRARY_PATH`. Name a fixture by its absolute
-//!   path.
-//! - A test may simulate several clusters. In the nodes of a later one, an earlier one does nothing.
+//!   [`Cluster::env`], and `CARGO_MANIFEST_DIR` and `LD_LIBRARY_PATH`. Name a fixture by its
+//!   absolute path.
+//! - A test may simulate several clusters. In the nodes of a later one, an earlier one does
+//!   nothing.
 //! - `simulate` must be called on the thread of a `#[test]` or a `#[tokio::test]`, and in no
 //!   documentation test.
 //!
@@ -79,8 +84,8 @@
 //! |---|---|
 //! | `SEEDBED_SEEDS=A..B`, `SEEDBED_SEED=7` | simulates these seeds instead of the test's own |
 //! | `SEEDBED_FOR=60s` | simulates further seeds for this long |
-//! | `SEEDBED_REPLAY=FILE` | replays a trace with all logs, and passes on `RUST_LOG` and `RUST_BACKTRACE` |
-//! | `SEEDBED_CORE=NODE`, `SEEDBED_CORE=NODE@1.250` | writes a core file in a replay, at its end or at that second |
+//! | `SEEDBED_REPLAY=FILE` | replays a trace, with `RUST_LOG` and `RUST_BACKTRACE` |
+//! | `SEEDBED_CORE=NODE[@SECONDS]` | writes a core file in a replay, by default at its end |
 //! | `SEEDBED_KEEP=1` | keeps the trace of a failure in `reports/regressions/clusters` |
 //! | `SEEDBED_KEEP=FILE` | assigns a trace to the test that runs, and keeps it |
 //! | `SEEDBED_JUNIT=FILE` | writes one JUnit XML file for all tests of a run |

@@ -99,9 +99,9 @@ fn panic_of(info: &PanicHookInfo<'_>) -> Panic {
     Panic { message, location: location.unwrap_or_default() }
 }
 
-/// Reports a panic, and keeps the thread as it is for a core file. The simulation ends the run.
-fn fail(panic: Panic) -> ! {
-    report(&Report::Panic(panic));
+/// Keeps a thread that has reported its panic as it is, for a core file. The simulation ends the
+/// run.
+fn wait_for_ever() -> ! {
     loop {
         thread::park();
     }
@@ -114,26 +114,35 @@ fn last_panic() -> MutexGuard<'static, Option<Panic>> {
     LAST_PANIC.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The part of the panic hook that reports a panic. A service may replace the hook by its own, which
-/// drops this value. That hook is then extended, too.
+/// The part of the panic hook that reports a panic. A service may replace the hook by its own,
+/// which drops this value. That hook is then extended, too.
 struct PanicReporter {
     may_catch_panics: bool,
 }
 
 impl PanicReporter {
-    /// Extends the current hook.
-    fn install(self) {
+    /// Extends the current hook. The report follows libtest's hook, so that the log has all which
+    /// that prints. It precedes a hook that `is_of_service`, which may end the process.
+    fn install(self, is_of_service: bool) {
         let current = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            current(info);
-            self.note(panic_of(info));
+            if is_of_service {
+                self.note(panic_of(info));
+                current(info);
+            } else {
+                current(info);
+                self.note(panic_of(info));
+            }
+            if !self.may_catch_panics {
+                wait_for_ever();
+            }
         }));
     }
 
     fn note(&self, panic: Panic) {
         match self.may_catch_panics {
             true => *last_panic() = Some(panic),
-            false => fail(panic),
+            false => report(&Report::Panic(panic)),
         }
     }
 }
@@ -142,7 +151,7 @@ impl Drop for PanicReporter {
     fn drop(&mut self) {
         // A panicking thread can't change the hook.
         if !thread::panicking() {
-            PanicReporter { may_catch_panics: self.may_catch_panics }.install();
+            PanicReporter { may_catch_panics: self.may_catch_panics }.install(true);
         }
     }
 }
@@ -152,12 +161,12 @@ impl Drop for PanicReporter {
 pub(crate) fn run(node: Node, main: Main, may_catch_panics: bool) -> ! {
     REPORTS.get_or_init(|| take_stdout().expect("a node has a standard output"));
     report(&Report::Start);
-    PanicReporter { may_catch_panics }.install();
+    PanicReporter { may_catch_panics }.install(false);
     // The test's own thread may be inside a runtime, and has a small stack.
     let builder = thread::Builder::new().name(node.name().to_owned()).stack_size(STACK_SIZE);
     let ended = builder.spawn(|| main(node)).expect("a node can start a thread").join();
     if let Some(panic) = last_panic().take().filter(|_| ended.is_err()) {
-        fail(panic);
+        report(&Report::Panic(panic));
     }
     process::exit(if ended.is_ok_and(|status| status == ExitCode::SUCCESS) { 0 } else { 1 })
 }

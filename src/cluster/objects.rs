@@ -1,9 +1,9 @@
 //! The objects whose histories a cluster can check, and their calls.
 //!
-//! With [`Cluster::history`](crate::Cluster::history), the seed draws calls of an object in place of
-//! steps. A client makes each call at the servers, and passes the result to its [`Reply`]. It must
-//! not repeat a write, unless the service applies that only once. The history of all clients must
-//! then satisfy a consistency model, by default linearizability.
+//! With [`Cluster::history`](crate::Cluster::history), the seed draws calls of an object in place
+//! of steps. A client makes each call at the servers, and passes the result to its [`Reply`]. It
+//! must not repeat a write, unless the service applies that only once. The history of all clients
+//! must then satisfy a consistency model, by default linearizability.
 //!
 //! ```no_run
 //! # async fn get(_: &str) -> std::io::Result<Option<String>> { Ok(None) }

@@ -39,8 +39,8 @@ impl Drop for Unreached {
     fn drop(&mut self) {
         for path in &self.0 {
             warn(&format!(
-                "{} was not replayed: its test has ended before its cluster. If that has moved, change \
-                 `position` in the file",
+                "{} was not replayed: its test has ended before its cluster. If that has moved, \
+                 change `position` in the file",
                 path.display()
             ));
         }
@@ -69,8 +69,8 @@ fn files_below(folder: &Path, depth: usize) -> BTreeSet<PathBuf> {
     paths.filter(is_visible).flat_map(expand).collect()
 }
 
-/// Whether the cluster of a trace, `stored`, is in the running test `own`. A test program that cargo
-/// has not started does not know its package.
+/// Whether the cluster of a trace, `stored`, is in the running test `own`. A test program that
+/// cargo has not started does not know its package.
 pub(crate) fn is_in_test(stored: &Origin, own: &Origin) -> bool {
     (&stored.target, &stored.name) == (&own.target, &own.name)
         && (own.package.is_empty() || stored.package == own.package)

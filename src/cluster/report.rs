@@ -66,8 +66,8 @@ impl Report {
     /// Asserts that no run violates a property, and that the runs have tested enough.
     ///
     /// # Panics
-    /// If the verdict is violated, vacuous or incomplete. The message has the shrunk run, its files,
-    /// and the commands that replay and keep it.
+    /// If the verdict is violated, vacuous or incomplete. The message has the shrunk run, its
+    /// files, and the commands that replay and keep it.
     #[track_caller]
     pub fn assert_holds(self) {
         self.assert(&|finding| finding.verdict == Verdict::Holds, "");

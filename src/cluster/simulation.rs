@@ -84,8 +84,8 @@ pub(crate) struct Finding {
 fn running_test(package: &Package, position: u32) -> Result<Origin, String> {
     let name = package::test_name().filter(|_| !package::is_doctest());
     let name = name.filter(|name| listed_tests::contains(package, name) != Some(false)).ok_or(
-        "a cluster must be simulated on the thread of a `#[test]`, because each node runs that test \
-         again",
+        "a cluster must be simulated on the thread of a `#[test]`, because each node runs that \
+         test again",
     )?;
     let (package, target) = (package.name.clone(), package::target_name());
     Ok(Origin { package, target, name, position, share: None })
@@ -194,7 +194,7 @@ impl Simulation {
     /// Runs the plan of `saved` under the schedules up to `last`. Returns the first run that is
     /// violated or incomplete, or else the best one that is not.
     fn search(&self, saved: &Saved<Test>, last: u32) -> Result<Trace, String> {
-        let rank = |trace: &Trace| (has_failed(trace), has_success(trace));
+        let rank = |trace: &Trace| (has_failed(trace), self.has_evidence(trace));
         let mut shown: Option<Trace> = None;
         let (what, how) = ((&self.commands, &saved.trace.plan), (0..last + 1, self.jobs()));
         self.test.run_schedules(what, how, &mut |trace| {
@@ -205,6 +205,15 @@ impl Simulation {
             goes_on
         })?;
         shown.ok_or_else(|| "the replay is interrupted".to_owned())
+    }
+
+    /// Whether a replayed run could have shown its bug: a step has succeeded, and after faults a
+    /// final one has. A plan without steps needs none.
+    fn has_evidence(&self, Trace { plan, run, .. }: &Trace) -> bool {
+        let needs_final = !plan.faults.is_empty() && !self.test.cluster.may_stay_unavailable;
+        let mut successes = run.calls.iter().filter(|call| call.has_succeeded());
+        run.calls.is_empty() && !needs_final
+            || successes.any(|call| call.is_final() || !needs_final)
     }
 
     fn finding(&self, trace: Trace, notes: Vec<String>, source: Source) -> Finding {
@@ -218,10 +227,10 @@ impl Simulation {
         regressions::check_fit(&self.test, &saved, path)?;
         let schedules = share_of(&saved).map_or(REPLAY_SCHEDULES, Share::needed);
         let trace = self.search(&saved, schedules)?;
-        if !has_failed(&trace) && !has_success(&trace) && has_success(&saved.trace) {
+        if !has_failed(&trace) && !self.has_evidence(&trace) {
             return Err(format!(
-                "{} no longer tests anything: none of its steps is ok. Find its failure again, or \
-                 delete it",
+                "{} no longer tests anything: its last steps are not ok. Find its failure again, \
+                 or delete it",
                 path.display()
             ));
         }
@@ -243,11 +252,11 @@ impl Simulation {
                 notes.push("the recorded schedule passes now, but this one does not".to_owned());
             } else {
                 notes.push(format!(
-                    "the file records a violation of \"{property}\", which no longer occurs, not even \
-                     under {schedules} other schedules"
+                    "the file records a violation of \"{property}\", which no longer occurs, not \
+                     even under {schedules} other schedules"
                 ));
                 // A shrunk plan may have too few steps for a pass.
-                if has_success(&trace) {
+                if self.has_evidence(&trace) {
                     trace.verdict = Verdict::Holds;
                 }
             }
@@ -293,9 +302,4 @@ fn share_of(saved: &Saved<Test>) -> Option<Share> {
 /// Whether a run is violated or incomplete.
 fn has_failed(trace: &Trace) -> bool {
     matches!(trace.verdict, Verdict::Violated(_) | Verdict::Incomplete { .. })
-}
-
-/// Whether any step or call of a run has succeeded.
-fn has_success(trace: &Trace) -> bool {
-    trace.run.calls.iter().any(|call| call.has_succeeded())
 }

@@ -110,7 +110,10 @@ fn cas_kv() {
 #[test]
 fn set() {
     test(Set, "linearizable", async |next, _| match next {
-        SetCall::Add { element, reply } => reply.returns(call(json!(["push", 0, element])).await),
+        SetCall::Add { element, reply } => {
+            call::<()>(json!(["push", 0, element])).await;
+            reply.ok();
+        }
         SetCall::Read { reply } => reply.returns(call(json!(["list"])).await),
         _ => unreachable!(),
     });
@@ -131,7 +134,10 @@ fn counter() {
 #[test]
 fn queue() {
     test(Queue, "linearizable", async |next, _| match next {
-        QueueCall::Enqueue { value, reply } => reply.returns(call(json!(["push", 0, value])).await),
+        QueueCall::Enqueue { value, reply } => {
+            call::<()>(json!(["push", 0, value])).await;
+            reply.ok();
+        }
         QueueCall::Dequeue { reply } => reply.returns(call(json!(["pop"])).await),
         _ => unreachable!(),
     });

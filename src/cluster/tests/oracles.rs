@@ -59,7 +59,7 @@ fn a_panic_is_seen_although_the_service_sets_its_own_hook() {
     let cluster = short().servers(["s1"], PORT, async |node| {
         std::panic::set_hook(Box::new(|_| eprintln!("the first hook")));
         drop(std::panic::take_hook());
-        std::panic::set_hook(Box::new(|_| eprintln!("the second hook")));
+        std::panic::set_hook(Box::new(|_| std::process::exit(1)));
         serve(node, panics_at_three).await;
     });
     cluster.clients(1, ask_in_each_step).simulate(SEED).assert_panics("the third request");

@@ -116,7 +116,8 @@ pub struct Cluster {
     pub step_timeout: Time,
     /// Whether nodes see several processors, and threads are preempted.
     pub has_preemptions: bool,
-    /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is given.
+    /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
+    /// given.
     pub latencies: Vec<u16>,
     /// The messages of the assertions that must each hold in some run.
     pub required_assertions: Vec<String>,

@@ -30,7 +30,8 @@ pub struct File {
     /// Whether nodes see several processors, and the threads of servers are preempted.
     #[serde(default)]
     pub preemptions: bool,
-    /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is given.
+    /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
+    /// given.
     #[serde(default)]
     pub latencies: Vec<u16>,
     /// The messages of the assertions that must each hold in some run.

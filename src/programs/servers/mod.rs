@@ -16,10 +16,10 @@
 //! - A machine has been up for a minute to ten days when a run begins, and for 2 to 20 seconds when
 //!   its server starts after a power loss.
 //! - One in 12 calls begins a burst of up to four simultaneous calls.
-//! - With `preemptions`, one in 3 calls does so. Each call brings two preemptions, at any server. For
-//!   2 ms, that server then takes the packets together that arrive within 0.3 ms. A cluster without
-//!   servers gets up to eight preemptions at its clients, when they have started. Seed 0 preempts
-//!   only before writes, and so needs no coverage run.
+//! - With `preemptions`, one in 3 calls does so. Each call brings two preemptions, at any server.
+//!   For 2 ms, that server then takes the packets together that arrive within 0.3 ms. Without
+//!   servers, the clients get the preemptions, and without a load, up to eight at the beginning.
+//!   Seed 0 preempts only before writes, and so needs no coverage run.
 //! - A TCP sender blocks when 128 KiB are unacknowledged. A write of up to 1,448 bytes stays whole.
 //!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
 //!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.
@@ -116,8 +116,9 @@ impl Test {
         Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload, origin: None })
     }
 
-    /// Repeats the run of `trace`, and writes a core file into `folder`. `request` is `NODE` for the
-    /// end of the run, or `NODE@SECONDS`. Returns the words of the command that opens that file.
+    /// Repeats the run of `trace`, and writes a core file into `folder`. `request` is `NODE` for
+    /// the end of the run, or `NODE@SECONDS`. Returns the words of the command that opens that
+    /// file.
     pub fn write_core(
         &self,
         commands: &Commands,

@@ -1,9 +1,9 @@
 //! A plan under other schedules, for a regression test that outlasts changes of the code.
 //!
 //! An edit shifts the timing of a program and moves its instructions, so a plan may pass although
-//! its bug is still there. A *schedule* keeps a plan's calls and faults. It has another seed for the
-//! latencies, the order of threads and the power losses, and its preemptions are at similar places.
-//! The share of schedules under which a plan fails says how many a regression test needs.
+//! its bug is still there. A *schedule* keeps a plan's calls and faults. It has another seed for
+//! the latencies, the order of threads and the power losses, and its preemptions are at similar
+//! places. The share of schedules under which a plan fails says how many a regression test needs.
 
 use seedbed_support::digest::digest_of;
 use seedbed_support::in_order::in_order;

@@ -145,7 +145,8 @@ enum Pending {
     /// The load is over, and the recovery begins if the commands of the user's faults have ended.
     EndOfLoad,
     FinalPhase,
-    /// The time for the last calls, or for the servers to settle, is over. This event only advances the clock.
+    /// The time for the last calls, or for the servers to settle, is over. This event only advances
+    /// the clock.
     Deadline,
 }
 

@@ -30,8 +30,8 @@ pub fn index_of(name: &str, names: &[&str]) -> Result<usize, String> {
     names.iter().position(|known| *known == name).ok_or_else(unknown)
 }
 
-/// Parses the link `a->b`, the two links of `a-b`, or all links for `*`. The name of a node may have
-/// hyphens, too.
+/// Parses the link `a->b`, the two links of `a-b`, or all links for `*`. The name of a node may
+/// have hyphens, too.
 fn links_of(text: &str, names: &[&str]) -> Result<Vec<Link>, String> {
     if text == "*" {
         let all = (0..names.len()).flat_map(|from| (0..names.len()).map(move |to| [from, to]));

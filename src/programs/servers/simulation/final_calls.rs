@@ -15,8 +15,11 @@ use crate::servers::workload::{Callers, FinalCall};
 /// The time after which a final call that is not served is made again.
 const RETRY_DELAY: Time = SECOND;
 /// The time for which a run goes on after a self-checking client has exited. So a server that fails
-/// when a connection closes does so in every run, and not only if the close wins a race with the end.
+/// when a connection closes does so in every run, and not only if the close wins a race with the
+/// end.
 const SETTLING: Time = SECOND / 5;
+/// The number of mean latencies for which a run goes on, besides `SETTLING`.
+const SETTLING_LATENCIES: u64 = 10;
 /// The attempts after which a client stops trying to release a lock.
 const RELEASE_ATTEMPTS: u32 = 3;
 
@@ -161,8 +164,9 @@ impl Simulation<'_> {
         self.client(client).backlog.clear();
         let timeout = self.final_calls.exits.remove(&client);
         self.queue.cancel(timeout);
-        self.final_calls.settled = self.now + SETTLING;
-        self.schedule(self.now + SETTLING, Pending::Deadline);
+        let latency = self.plan.latency.unwrap_or(self.test.settings.mean_latency());
+        self.final_calls.settled = self.now + SETTLING + SETTLING_LATENCIES * latency;
+        self.schedule(self.final_calls.settled, Pending::Deadline);
         if timeout.is_none() {
             let how = "exits before its last step".to_owned();
             self.record(Event::Exit { node: client, how, is_requested: false });

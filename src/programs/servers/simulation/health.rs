@@ -129,8 +129,9 @@ impl Simulation<'_> {
             return self.end_task(node, Some(failure));
         } else if definition.is_closure && !self.machines[node].has_closure_begun {
             let description = format!(
-                "{how} before its closure begins. Each node runs the test's body again, in a folder \
-                 of its own and without the test's variables, and must get to the same cluster"
+                "{how} before its closure begins. Each node runs the test's body again, in a \
+                 folder of its own and without the test's variables, and must get to the same \
+                 cluster"
             );
             return Err(self.unusable(node, &description));
         } else if self.cluster.is_self_checking(node) && *failure == Failure::Exited(0) {
@@ -165,37 +166,37 @@ impl Simulation<'_> {
             }
             OnExit::Fail => {
                 self.fail_if_unsupported(node, &how)?;
-                return Err(match definition.role {
-                    Role::Server(_) if !has_been_ready => {
-                        let advice = advice_on_start(failure);
-                        self.unusable(node, &format!("never gets ready: it {how}{advice}"))
-                    }
-                    Role::Server(_) if failure.is_resource_limit() => {
-                        self.violation(WITHIN_LIMITS, node, &how)
-                    }
-                    Role::Server(_) if definition.is_closure && *failure == Failure::Exited(0) => {
-                        self.violation(STAYS_UP, node, "returns from its closure, or exits")
-                    }
-                    Role::Server(_) if self.machines[node].starts == 1 => {
-                        self.violation(STAYS_UP, node, &(how + advice_on_start(failure)))
-                    }
-                    Role::Server(_) => self.violation(STAYS_UP, node, &how),
-                    // A client that fails before its first answer is probably wrong itself.
-                    _ if self.cluster.is_self_checking(node)
-                        && (definition.is_closure || self.clients[&node].has_printed) =>
-                    {
-                        let is_limit = failure.is_resource_limit();
-                        self.violation(
-                            if is_limit { WITHIN_LIMITS } else { CHECKS_PASS },
-                            node,
-                            &how,
-                        )
-                    }
-                    _ => self.unusable(node, &format!("is a client, and {how}")),
-                });
+                return Err(self.stop_for_exit(node, failure));
             }
         }
         Ok(())
+    }
+
+    /// The `Stop` for the `failure` of a node that had to keep running.
+    fn stop_for_exit(&mut self, node: usize, failure: &Failure) -> Stop {
+        let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
+        let is_server = definition.server().is_some();
+        if is_server && !self.machines[node].has_been_ready {
+            let advice = advice_on_start(failure);
+            return self.unusable(node, &format!("never gets ready: it {how}{advice}"));
+        }
+        // A client that fails before its first answer is probably wrong itself.
+        let is_judged = is_server
+            || self.cluster.is_self_checking(node)
+                && (definition.is_closure || self.clients[&node].has_printed);
+        if !is_judged {
+            self.unusable(node, &format!("is a client, and {how}"))
+        } else if failure.is_resource_limit() {
+            self.violation(WITHIN_LIMITS, node, &how)
+        } else if !is_server {
+            self.violation(CHECKS_PASS, node, &how)
+        } else if definition.is_closure && *failure == Failure::Exited(0) {
+            self.violation(STAYS_UP, node, "returns from its closure, or exits")
+        } else if self.machines[node].starts == 1 {
+            self.violation(STAYS_UP, node, &(how + advice_on_start(failure)))
+        } else {
+            self.violation(STAYS_UP, node, &how)
+        }
     }
 
     /// Handles the exit of a server that a fault of the user has stopped. The server starts again

@@ -12,7 +12,7 @@ use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
 
 use super::tasks::{Job, Purpose};
-use super::{Due, Pending, Progress, Simulation, Stop, Test};
+use super::{Due, Pending, Phase, Progress, Simulation, Stop, Test};
 use crate::harness::random::Random;
 use crate::harness::settings::Nemesis;
 use crate::harness::time::{MILLISECOND, NANOSECONDS, SECOND, Time};
@@ -35,7 +35,7 @@ const START_WORK: u64 = 500;
 
 /// The further CPU time of a step with coverage. The limit counts the tracer's time, too, and where
 /// it struck would decide which preemption points are found.
-const COVERAGE_TIME: Duration = Duration::from_secs(60);
+const COVERAGE_TIME: Duration = Duration::from_secs(40);
 
 /// The amount of output of all nodes at which a run ends as incomplete.
 const RECORDED_BYTES_MAX: usize = 200_000_000;
@@ -292,7 +292,8 @@ impl Simulation<'_> {
         let coverage = self.coverage.get_mut(&self.cluster.nodes[node].group);
         let output = match coverage.filter(|_| self.cluster.preempted_nodes().contains(&node)) {
             Some(coverage) => {
-                process.set_cpu_max(self.test.limits.of_step(true) + COVERAGE_TIME);
+                let is_starting = self.phase == Phase::Startup;
+                process.set_cpu_max(self.test.limits.of_step(is_starting) + COVERAGE_TIME);
                 process.step_with_coverage(self.now * NANOSECONDS, coverage)
             }
             None => process.step(self.now * NANOSECONDS),

@@ -85,8 +85,8 @@ impl Simulation<'_> {
         }
         self.run.failed_node = Some(client);
         let reason = format!(
-            "{what}, not even within {seconds} s after the recovery. If it only needs longer, raise \
-             the step timeout."
+            "{what}, not even within {seconds} s after the recovery. If it only needs longer, \
+             raise the step timeout."
         );
         Stop::Violated(Violation::new(STEPS_END, reason, call))
     }

@@ -22,7 +22,8 @@ const CALLS_MAX: usize = 40;
 /// The most steps that the nodes take in the coverage run after its warm-up.
 const WORK_MAX: u64 = 2_000;
 
-/// The most stops of the coverage of one program. A request to axum takes 60,000 without optimisation.
+/// The most stops of the coverage of one program. A request to axum takes 60,000 without
+/// optimisation.
 const STOPS_MAX: u32 = 400_000;
 
 /// The time for which a node that has got a preemption takes several packets at once.
