@@ -71,8 +71,9 @@ fn the_host_keeps_one_token_unless_it_forgets() {
     let report = scenario().breaks(Bug::Forgetful, "one token").check().to_string();
     assert!(report.contains("n1.has_token: false -> true"), "{report}");
 
-    // The guide's first listing has these steps. `...` stands for the rest of a step.
+    // The guide's listing has these steps. `...` stands for the rest of a step.
     let guide = include_str!("../../docs/existing-code.md");
+    let (_, guide) = guide.split_once("\n## A library").expect("the guide has this part");
     let listing = guide.split("```").find_map(|block| block.strip_prefix("text\n"));
     let without_spaces = |text: &str| String::from_iter(text.split_whitespace());
     for shown in listing.expect("the guide has a listing").lines().flat_map(|it| it.split("...")) {
