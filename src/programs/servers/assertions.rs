@@ -2,7 +2,7 @@
 //!
 //! An SDK writes to the file that `ANTITHESIS_SDK_LOCAL_OUTPUT` names. It first lists the
 //! assertions of its program, and then reports the first true and the first false result of each.
-//! The file is a regular one, because the SDK for Go truncates it.
+//! The file is a regular one, because an SDK may truncate it, which fails for a pipe.
 
 use std::fs::File;
 use std::io::{self, Read, Seek};

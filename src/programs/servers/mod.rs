@@ -24,9 +24,9 @@
 //!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
 //!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.
 //! - A server with `on-exit = "restart"` starts again after a second.
-//! - A final call is repeated each second for 30 seconds, and a client that is still busy is
-//!   restarted for it. A client with its own history has until 10 seconds after the recovery to
-//!   exit.
+//! - A final call is repeated each second until the `step-timeout`. A client that is still busy is
+//!   restarted for it, unless it is self-checking. A client with its own history has until 10
+//!   seconds after the recovery to exit.
 //!
 //! # Modules
 //!
@@ -167,9 +167,9 @@ impl test::Test for Test {
         &self.settings
     }
 
-    /// Finds the program of each command, and runs the setups. Before any run,
-    /// it refuses an object or a model that the judge does not have, and a machine on which the
-    /// supervisor does not work.
+    /// Finds the program of each command, and runs the setups. Before any run, it also refuses an
+    /// object or a model that the judge does not have, and a machine on which the supervisor does
+    /// not work.
     fn find_programs(&self) -> Result<Commands, String> {
         #[cfg(feature = "judge")]
         history::validate(&self.cluster)?;
