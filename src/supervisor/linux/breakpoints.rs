@@ -9,6 +9,7 @@ use super::tracee::Tracee;
 
 const INT3: u8 = 0xcc;
 const LOCK_PREFIX: u8 = 0xf0;
+const SYSCALL: [u8; 2] = [0x0f, 0x05];
 
 /// The software breakpoints of one process: for each address, the byte that `int3` replaces.
 #[derive(Default)]
@@ -76,4 +77,20 @@ impl Breakpoints {
         let _ = tracee.write_code(address, &[INT3]);
         Ok(other_stop)
     }
+}
+
+/// Calls `execute` without a breakpoint at the `syscall` instruction that ends at `end`. A
+/// breakpoint may have been set there while the thread was waiting in that call.
+pub(super) fn suspended_at_call<T>(
+    tracee: Tracee,
+    end: u64,
+    execute: impl FnOnce() -> Result<T>,
+) -> Result<T> {
+    let address = end - SYSCALL.len() as u64;
+    if tracee.read(address, 1)? != [INT3] {
+        return execute();
+    }
+    tracee.write_code(address, &SYSCALL[..1])?;
+    let result = execute()?;
+    tracee.write_code(address, &[INT3]).map(|()| result)
 }

@@ -8,6 +8,7 @@ use nix::sys::ptrace;
 use nix::{Result, libc};
 
 use super::descriptors::File;
+use crate::linux::breakpoints;
 use crate::linux::affinity::Placement;
 use crate::linux::clock::Deadline;
 use crate::linux::spin::Spin;
@@ -161,8 +162,10 @@ impl Syscall {
         let mask = sys::swap_signal_mask(self.tracee.0, u64::MAX)?;
         let registers = with_arguments(self.registers, arguments);
         self.tracee.rewind_call(user_regs_struct { orig_rax: number as u64, ..registers })?;
-        self.tracee.run_to_call_boundary()?;
-        let result = self.tracee.run_to_call_boundary()?;
+        let result = breakpoints::suspended_at_call(self.tracee, self.registers.rip, || {
+            self.tracee.run_to_call_boundary()?;
+            self.tracee.run_to_call_boundary()
+        })?;
         sys::swap_signal_mask(self.tracee.0, mask).map(|_| result)
     }
 
