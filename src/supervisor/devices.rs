@@ -1,9 +1,12 @@
 //! The simulated parts of a machine that outlive a program.
 
+use std::rc::Rc;
+
 use crate::disk::Disk;
 use crate::namespace::Namespace;
 use crate::network::Interface;
 use crate::outside::OutsideFiles;
+use crate::point::Observer;
 
 /// The simulated devices that a program is connected to. They need the revision
 /// [`Rules::V2`](crate::Rules::V2) or a later one.
@@ -23,6 +26,8 @@ pub struct Devices {
     /// The record of the files that the program shares with other runs. It needs
     /// [`Rules::V4`](crate::Rules::V4).
     pub outside: Option<OutsideFiles>,
+    /// What decides at the program's points. It needs a `disk`, or else `outside`.
+    pub observer: Option<Rc<dyn Observer>>,
 }
 
 /// A boot of a machine, from which its monotonic clocks count.

@@ -40,9 +40,8 @@
 //! - Files are real, with their times, inode numbers and order in directories, and so are `/proc`,
 //!   `/sys` and the path of the working directory. `/proc/self` works, but `/proc/PID` does not.
 //!   All that was written survives the program's end. `fsync` does nothing, unless `seedbed test`
-//!   gives the program a disk that can lose power. Such a loss undoes no write through a shared
-//!   mapping or outside the working directory, and no change of permissions, owners, times or
-//!   extended attributes.
+//!   gives the program a disk that can lose power. Such a loss undoes no write outside the working
+//!   directory, and no change of permissions, owners, times or extended attributes.
 //! - Before [`Rules::V4`], the instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are
 //!   not seeded, and `cpuid` names the real processor. Since then, that holds only for code without
 //!   an entry in `.eh_frame`, and for the dynamic linker. A program that looks for the vDSO in
@@ -72,6 +71,8 @@ mod namespace;
 pub mod network;
 mod output;
 mod outside;
+#[doc(hidden)]
+pub mod point;
 mod preemption;
 mod process;
 mod real;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use crate::point::Point;
 use crate::preemption::Switch;
 
 /// The most bytes that a program may write in one step, to stdout and stderr together.
@@ -41,6 +42,15 @@ pub struct Output {
     /// left out once the program has gone on with other work.
     #[doc(hidden)]
     pub denials: Vec<Denial>,
+    /// The point at which an observer has ended the step, if it has.
+    #[doc(hidden)]
+    pub point: Option<Point>,
+    /// Whether the program has begun a line of stdout that it has not ended yet.
+    #[doc(hidden)]
+    pub has_unfinished_line: bool,
+    /// Whether any process but the program's first one is running.
+    #[doc(hidden)]
+    pub has_other_processes: bool,
 }
 
 /// A request that Linux would have granted, and that the supervisor has denied.
@@ -90,6 +100,13 @@ pub enum Failure {
 }
 
 impl Failure {
+    /// Whether the program has ended of its own accord: by an exit, or by `abort`.
+    #[doc(hidden)]
+    pub fn is_deliberate(&self) -> bool {
+        const SIGABRT: i32 = 6;
+        matches!(self, Self::Exited(_) | Self::Killed(SIGABRT))
+    }
+
     /// Whether the program was ended for the time, output or memory that it took.
     pub fn is_resource_limit(&self) -> bool {
         !matches!(self, Self::Exited(_) | Self::Killed(_) | Self::Unsupervised(_))
@@ -225,6 +242,8 @@ impl Capture {
         let unfinished = self.stderr.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
         let finished = self.stderr.drain(..self.stderr.len() - unfinished);
         let stderr = String::from_utf8_lossy(finished.as_slice()).into_owned();
-        Output { stdout: std::mem::take(&mut self.lines), stderr, ..Output::default() }
+        let (stdout, has_unfinished_line) =
+            (std::mem::take(&mut self.lines), !self.partial_line.is_empty());
+        Output { stdout, stderr, has_unfinished_line, ..Output::default() }
     }
 }

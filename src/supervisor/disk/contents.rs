@@ -30,7 +30,7 @@ pub(crate) enum Edit {
 
 impl Edit {
     /// The byte range that this edit overwrites or cuts off in a file of `length` bytes.
-    fn destroyed(&self, length: u64) -> Range<u64> {
+    pub(super) fn destroyed(&self, length: u64) -> Range<u64> {
         match self {
             Edit::Write(bytes) | Edit::Zero(bytes) => bytes.start..bytes.end.min(length),
             Edit::SetLength(new) => *new..length,
@@ -49,7 +49,7 @@ impl Edit {
 
 /// Calls `visit` with the offset and the bytes of each block in `range` of `file` that is not all
 /// zeros. Holes cost nothing.
-fn for_each_block(
+pub(super) fn for_each_block(
     file: &File,
     range: Range<u64>,
     mut visit: impl FnMut(u64, Vec<u8>) -> io::Result<()>,
@@ -118,7 +118,7 @@ impl Excerpt {
 /// that it has written are only in the file.
 pub(super) struct Undo {
     pub edit: Edit,
-    old_length: u64,
+    pub old_length: u64,
     old_bytes: Excerpt,
 }
 
@@ -131,6 +131,33 @@ impl Undo {
             bytes => Excerpt::read(&inode.open(false)?, bytes, size_max)?,
         };
         Ok(Self { edit, old_length: length, old_bytes })
+    }
+
+    /// The entry for a write of the whole page `bytes`, which had the contents `old`, in a file of
+    /// `length` bytes.
+    pub fn of_page(bytes: Range<u64>, old: &[u8], length: u64) -> Self {
+        let old = old[..old.len().min((bytes.end - bytes.start) as usize)].to_vec();
+        let old_bytes = Excerpt { size: old.len() as u64, blocks: [(bytes.start, old)].into() };
+        Self { edit: Edit::Write(bytes), old_length: length, old_bytes }
+    }
+
+    /// Undoes this edit in `page`, which is a copy of the file's bytes from `start` on.
+    pub fn undo_in(&self, page: &mut [u8], start: u64) {
+        let end = start + page.len() as u64;
+        let index = |offset: u64| (offset.clamp(start, end) - start) as usize;
+        let destroyed = self.edit.destroyed(self.old_length);
+        page[index(self.old_length)..].fill(0);
+        if destroyed.is_empty() {
+            return;
+        }
+        page[index(destroyed.start)..index(destroyed.end)].fill(0);
+        for (&offset, block) in self.old_bytes.blocks.range(start / BLOCK * BLOCK..end) {
+            let part = index(offset)..index(destroyed.end.min(offset + block.len() as u64));
+            let skipped = start.saturating_sub(offset) as usize;
+            if !part.is_empty() {
+                page[part.clone()].copy_from_slice(&block[skipped..skipped + part.len()]);
+            }
+        }
     }
 
     /// The bytes of memory that undoing and repeating this edit needs during a power loss.

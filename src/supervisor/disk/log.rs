@@ -1,15 +1,17 @@
 //! The operations that are not durable, until a sync, a write-back or a power loss.
 
+mod loss;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
-use std::path::Path;
 use std::rc::Rc;
 
-use super::contents::{self, Edit, Undo};
+use super::contents::{Edit, Undo};
 use super::inode::{Identity, Inode, Inodes};
-use super::names::{self, DirectoryOperation, Place};
-use super::outcome::{self, CrashOutcome};
-use super::report::{PowerLoss, Revived};
+use super::names::{DirectoryOperation, Place};
+use super::outcome;
+use super::pages::{self, LostPages, PAGE, whole_pages};
+use super::report::Origin;
 
 /// The most operations in the log. Beyond this limit, the oldest ones are written back.
 const OPERATIONS_MAX: usize = 4096;
@@ -30,8 +32,33 @@ pub(crate) enum Scope {
     File(Identity),
     /// The last operation, which is a write to this file, and the changes of the file's length.
     LastWrite(Identity),
+    /// The pages of this file that overlap the bytes `start..end`, and the changes of its length.
+    Pages { file: Identity, start: u64, end: u64 },
     /// All operations on the disk.
     All,
+}
+
+impl Scope {
+    /// The file or directory that is synced, unless all are.
+    pub(super) fn file(self) -> Option<Identity> {
+        match self {
+            Scope::File(file) | Scope::LastWrite(file) | Scope::Pages { file, .. } => Some(file),
+            Scope::All => None,
+        }
+    }
+
+    /// Whether a sync covers an edit of its file. The sync began before the serial number `next`.
+    fn covers(self, entry: &Entry<Undo>, next: Serial) -> bool {
+        match (self, &entry.operation.edit) {
+            _ if entry.serial >= next => false,
+            (Scope::File(_) | Scope::All, _) | (_, Edit::SetLength(_) | Edit::Extend(_)) => true,
+            (Scope::LastWrite(_), _) => entry.serial + 1 == next,
+            (Scope::Pages { start, end, .. }, Edit::Write(bytes) | Edit::Zero(bytes)) => {
+                let synced = whole_pages(&(start..end));
+                synced.start < bytes.end && bytes.start < synced.end
+            }
+        }
+    }
 }
 
 /// An operation in the log: an edit or a directory operation.
@@ -40,6 +67,7 @@ struct Entry<T> {
     /// Whether a sync has covered the operation. A durable operation stays in the log while an
     /// earlier one could not be undone without it.
     is_durable: bool,
+    origin: Origin,
     operation: T,
 }
 
@@ -71,26 +99,31 @@ impl Log {
         self.next
     }
 
-    fn entry<T>(&mut self, operation: T) -> Entry<T> {
+    /// Counts a change that is not logged, so that later images get other signatures.
+    pub fn count_unlogged(&mut self) {
         self.next += 1;
-        Entry { serial: self.next - 1, is_durable: false, operation }
     }
 
-    pub fn add_edit(&mut self, inode: Rc<Inode>, undo: Undo) {
+    fn entry<T>(&mut self, operation: T, origin: Origin) -> Entry<T> {
+        self.next += 1;
+        Entry { serial: self.next - 1, is_durable: false, origin, operation }
+    }
+
+    pub fn add_edit(&mut self, inode: Rc<Inode>, undo: Undo, origin: Origin) {
         self.edits += 1;
         self.bytes += undo.size();
-        let (entry, identity) = (self.entry(undo), inode.identity);
+        let (entry, identity) = (self.entry(undo, origin), inode.identity);
         let file = self.files.entry(identity).or_insert(EditedFile { inode, edits: [].into() });
         file.edits.push_back(entry);
         self.write_back();
     }
 
-    pub fn add_directory_operation(&mut self, change: DirectoryOperation) {
+    pub fn add_directory_operation(&mut self, change: DirectoryOperation, origin: Origin) {
         // If an earlier reparenting were lost, two directories could end up in each other.
         if change.reparents_directory() {
             self.sync_directory_operations(self.next, DirectoryOperation::reparents_directory);
         }
-        let entry = self.entry(change);
+        let entry = self.entry(change, origin);
         self.directory_operations.push_back(entry);
         self.write_back();
     }
@@ -124,25 +157,13 @@ impl Log {
 
     /// Makes the operations durable that are in `scope` and have serial numbers below `end`.
     pub fn sync(&mut self, scope: Scope, end: Serial) {
-        let identity = match scope {
-            Scope::File(identity) => {
+        let Some(identity) = scope.file() else {
+            for identity in Vec::from_iter(self.files.keys().copied()) {
                 self.sync_edits(identity, end, |_| true);
-                identity
             }
-            Scope::LastWrite(identity) => {
-                self.sync_edits(identity, end, |entry| {
-                    let edit = &entry.operation.edit;
-                    entry.serial + 1 == end || matches!(edit, Edit::SetLength(_) | Edit::Extend(_))
-                });
-                identity
-            }
-            Scope::All => {
-                for identity in Vec::from_iter(self.files.keys().copied()) {
-                    self.sync_edits(identity, end, |_| true);
-                }
-                return self.sync_directory_operations(end, |_| true);
-            }
+            return self.sync_directory_operations(end, |_| true);
         };
+        self.sync_edits(identity, end, |entry| scope.covers(entry, end));
         let is_journaled = self.is_journaled;
         if self.inodes.get(identity).is_some_and(|inode| inode.is_directory || is_journaled) {
             self.sync_directory_operations(end, |change| {
@@ -150,6 +171,40 @@ impl Log {
                     || (is_journaled && change.file.identity == identity)
             });
         }
+    }
+
+    /// Ends a sync of one file that fails, and that began before the serial number `end`. Its edits
+    /// leave the log, but only `seed` decides which of their pages have reached the disk. Returns
+    /// the other pages.
+    pub fn fail_sync(
+        &mut self,
+        scope: Scope,
+        end: Serial,
+        seed: u64,
+    ) -> io::Result<Option<LostPages>> {
+        let Some(EditedFile { inode, edits }) = scope.file().and_then(|it| self.files.get(&it))
+        else {
+            return Ok(None);
+        };
+        let starts = |entry: &Entry<Undo>| {
+            let bytes = entry.operation.as_write().map_or(0..0, |write| write.bytes);
+            whole_pages(&bytes).step_by(PAGE as usize)
+        };
+        let (covered, others): (Vec<_>, Vec<_>) =
+            edits.iter().partition(|entry| !entry.is_durable && scope.covers(entry, end));
+        // Such a page is dirty again, or another sync has written it.
+        let spared = BTreeSet::from_iter(others.into_iter().flat_map(starts));
+        let dirty = &BTreeSet::from_iter(covered.into_iter().flat_map(starts)) - &spared;
+        let is_lost = outcome::lost_in_failed_sync(seed, dirty.len());
+        let mut lost = LostPages { inode: Rc::clone(inode), on_disk: BTreeMap::new() };
+        for (start, _) in dirty.into_iter().zip(is_lost).filter(|(_, is_lost)| *is_lost) {
+            let cached = pages::read(inode, start..start + PAGE, PAGE)?.remove(&start);
+            let mut page = cached.unwrap_or_else(|| vec![0; PAGE as usize]);
+            edits.iter().rev().for_each(|entry| entry.operation.undo_in(&mut page, start));
+            lost.on_disk.insert(start, page);
+        }
+        self.sync_edits(lost.inode.identity, end, |entry| scope.covers(entry, end));
+        Ok(Some(lost))
     }
 
     fn sync_edits(&mut self, file: Identity, end: Serial, covers: impl Fn(&Entry<Undo>) -> bool) {
@@ -198,49 +253,5 @@ impl Log {
         }
         let mut stays = stays.into_iter();
         self.directory_operations.retain(|_| stays.next() == Some(true));
-    }
-
-    /// Draws a crash outcome for each unsynced operation from `seed`, and rewrites `directory` by
-    /// them. The log is empty afterwards.
-    pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<(PowerLoss, Revived)> {
-        let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
-        assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
-        let empty = Log { is_journaled: self.is_journaled, ..Log::default() };
-        let Log { mut files, directory_operations, is_journaled, .. } =
-            std::mem::replace(self, empty);
-        let moved = directory_operations.iter().flat_map(|entry| entry.operation.files());
-        let moved = BTreeSet::from_iter(moved.map(|file| file.identity));
-        // A temporary file is gone in any case.
-        files.retain(|identity, file| moved.contains(identity) || file.inode.has_name());
-
-        let edits = files.values().flat_map(|file| &file.edits).filter(|entry| !entry.is_durable);
-        let mut unsynced =
-            BTreeMap::from_iter(edits.map(|it| (it.serial, it.operation.as_write())));
-        unsynced.extend(
-            directory_operations.iter().filter(|it| !it.is_durable).map(|it| (it.serial, None)),
-        );
-        let (serials, operations): (Vec<_>, Vec<_>) = unsynced.into_iter().unzip();
-        let outcomes = outcome::draw(seed, is_journaled, &operations);
-        let outcome =
-            |serial| serials.binary_search(&serial).map_or(&CrashOutcome::Kept, |at| &outcomes[at]);
-
-        for EditedFile { inode, edits } in files.values() {
-            let edits = edits.iter().map(|entry| (&entry.operation, outcome(entry.serial)));
-            contents::rewrite(inode, &Vec::from_iter(edits))?;
-        }
-        let directory_operations = directory_operations
-            .iter()
-            .map(|it| (&it.operation, matches!(outcome(it.serial), CrashOutcome::Kept)));
-        let revived = names::rewrite(directory, &Vec::from_iter(directory_operations))?;
-
-        let mut loss = PowerLoss::default();
-        for outcome in &outcomes {
-            match outcome {
-                CrashOutcome::Kept => loss.kept += 1,
-                CrashOutcome::Dropped => loss.dropped += 1,
-                CrashOutcome::Torn { .. } => loss.torn += 1,
-            }
-        }
-        Ok((loss, revived))
     }
 }

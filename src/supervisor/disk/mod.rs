@@ -6,20 +6,26 @@
 //!
 //! `recorder` decides what is logged, and `log` what is durable. `outcome` draws the crash outcome
 //! of each unsynced operation. `contents` rewrites files, and `names` rewrites directories. `inode`
-//! has the handles of both, and `report` what the disk tells its user.
+//! has the handles of both, and `report` what the disk tells its user. `pages` follows what is
+//! written through mappings, and what a failed sync loses. An `image` is a power loss in a `copy`.
 //!
 //! This is the interface for `seedbed-programs`, and it is not stable.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod contents;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod copy;
+mod image;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod inode;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod log;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod names;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 mod outcome;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod pages;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod recorder;
 mod report;
@@ -31,9 +37,14 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
-pub use report::{PowerLoss, Uncovered};
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use copy::{copy_directory, digest_of_directory};
+pub use image::{Image, LostOperation};
+pub use report::{Origin, PowerLoss, Uncovered};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 use unsupported::Recorder;
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+pub use unsupported::{copy_directory, digest_of_directory};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) use {contents::Edit, inode::Identity, inode::path_of, log::Scope, recorder::Recorder};
 
@@ -65,6 +76,13 @@ impl Disk {
         self
     }
 
+    /// Makes a power loss undo writes through shared mappings too, page by page and in any order.
+    /// Up to 64 mapped files with 64 MiB of data each are watched.
+    pub fn with_mapped_pages(self) -> Disk {
+        self.recorder().watches_mappings = true;
+        self
+    }
+
     /// Puts a further directory on the disk. It must be on the file system of the first one.
     pub fn with_directory(self, directory: &Path) -> io::Result<Disk> {
         self.recorder().add_directory(directory.canonicalize()?);
@@ -75,6 +93,38 @@ impl Disk {
     /// dropped or torn. No process may be using the disk.
     pub fn lose_power(&self, seed: u64) -> io::Result<PowerLoss> {
         self.recorder().lose_power(seed).map(|(loss, _)| loss)
+    }
+
+    /// Makes the pages that failed syncs have lost read as on the disk. A power loss does that too.
+    /// No process may be using the disk.
+    pub fn evict_lost_pages(&self) -> io::Result<()> {
+        self.recorder().evict_lost_pages()
+    }
+
+    /// The image of what [`lose_power`](Disk::lose_power) would leave now.
+    pub fn image(&self, seed: u64) -> Image {
+        self.recorder().image(seed)
+    }
+
+    /// The image of what a crash would leave now, which is all that was written.
+    pub fn crash_image(&self) -> Image {
+        self.recorder().crash_image()
+    }
+
+    /// The images of the power losses that are worth trying now. `seed` decides some of them.
+    pub fn images_to_try(&self, seed: u64) -> Vec<Image> {
+        self.recorder().images_to_try(seed)
+    }
+
+    /// Copies the disk's directories into the directory `to`, and rewrites the copies by `image`.
+    /// No program may have run since the image was taken.
+    pub fn write_image(&self, image: &Image, to: &Path) -> io::Result<()> {
+        self.recorder().write_image(image, to).map(drop)
+    }
+
+    /// The names of the files that are watched for writes through a shared mapping.
+    pub fn mapped_files(&self) -> Vec<String> {
+        self.recorder().mapped_files()
     }
 
     /// The writes of programs that a power loss can't undo, in ascending order.

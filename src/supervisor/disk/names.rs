@@ -193,9 +193,6 @@ pub(super) fn rewrite(
     directory: &Path,
     directory_operations: &[(&DirectoryOperation, bool)],
 ) -> io::Result<Revived> {
-    if directory_operations.iter().all(|(_, is_kept)| *is_kept) {
-        return Ok(Revived::new());
-    }
     let mut outcome = Outcome::default();
     directory_operations.iter().for_each(|(change, is_kept)| outcome.add(change, *is_kept));
     let Outcome { files, cached, durable, .. } = outcome;

@@ -1,4 +1,5 @@
-//! How a seed decides the crash outcome of each unsynced operation.
+//! The crash outcomes of unsynced operations: those that a seed draws, and those that a search
+//! tries.
 
 use std::ops::Range;
 
@@ -7,7 +8,13 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 const SECTOR: u64 = 512;
 
+/// The most unsynced operations that a search singles out at one point.
+const SINGLED_OUT_MAX: usize = 4;
+/// The number of random power losses that a search tries at one point.
+const DRAWN: usize = 3;
+
 /// What a power loss does to one unsynced operation.
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum CrashOutcome {
     /// The operation has reached the disk.
     Kept,
@@ -32,15 +39,49 @@ pub(super) struct Write {
 /// The random generator that draws the crash outcomes of one power loss.
 struct SeededRng(ChaCha8Rng);
 
-/// Draws a crash outcome for each of `operations`, in their order. `None` stands for an atomic
-/// operation. With `is_ordered`, only a prefix of the operations survives.
-pub(super) fn draw(seed: u64, is_ordered: bool, operations: &[Option<Write>]) -> Vec<CrashOutcome> {
+/// An unsynced operation, as far as its crash outcome depends on it.
+pub(super) enum Shape {
+    /// An operation that is kept or lost as a whole.
+    Atomic,
+    Write(Write),
+    /// A page that was written through a mapping. It is kept or lost as a whole, and in no order.
+    Page,
+}
+
+/// Draws a crash outcome for each of `operations`, in their order. With `is_ordered`, only a prefix
+/// of the operations survives, apart from pages.
+pub(super) fn draw(seed: u64, is_ordered: bool, operations: &[Shape]) -> Vec<CrashOutcome> {
     let mut rng = SeededRng(ChaCha8Rng::seed_from_u64(seed));
     match rng.below(4) {
         0 => operations.iter().map(|_| CrashOutcome::Dropped).collect(),
         roll if roll == 1 || is_ordered => rng.prefix(operations, is_ordered),
-        _ => operations.iter().map(|write| rng.any(write.as_ref())).collect(),
+        _ => operations.iter().map(|shape| rng.any(shape)).collect(),
     }
+}
+
+/// The outcomes that a search tries for `operations`, besides keeping all: all are lost, a prefix
+/// is kept, one alone is lost or kept, or a seed from `seed` on decides. With `is_ordered`, only a
+/// page can be singled out.
+pub(super) fn to_try(seed: u64, is_ordered: bool, operations: &[Shape]) -> Vec<Vec<CrashOutcome>> {
+    let keeping = |is_kept: &dyn Fn(usize) -> bool| {
+        let outcome = |at| if is_kept(at) { CrashOutcome::Kept } else { CrashOutcome::Dropped };
+        Vec::from_iter((0..operations.len()).map(outcome))
+    };
+    let mut rng = SeededRng(ChaCha8Rng::seed_from_u64(seed));
+    let mut indices = Vec::from_iter(0..operations.len());
+    while indices.len() > SINGLED_OUT_MAX {
+        // Earlier points have had a chance at the older operations.
+        indices.remove(rng.below(indices.len() as u64 - 2) as usize);
+    }
+    let mut all = vec![keeping(&|_| false)];
+    for index in indices {
+        all.push(keeping(&|at| at < index));
+        if !is_ordered || matches!(operations[index], Shape::Page) {
+            all.extend([keeping(&|at| at != index), keeping(&|at| at == index)]);
+        }
+    }
+    all.extend((0..DRAWN).map(|_| draw(rng.0.next_u64(), is_ordered, operations)));
+    all
 }
 
 impl SeededRng {
@@ -52,11 +93,16 @@ impl SeededRng {
         self.below(2) == 0
     }
 
-    fn prefix(&mut self, operations: &[Option<Write>], is_ordered: bool) -> Vec<CrashOutcome> {
+    fn kept_or_dropped(&mut self) -> CrashOutcome {
+        if self.flip() { CrashOutcome::Kept } else { CrashOutcome::Dropped }
+    }
+
+    fn prefix(&mut self, operations: &[Shape], is_ordered: bool) -> Vec<CrashOutcome> {
         let kept = self.below(operations.len() as u64 + 1) as usize;
-        let outcomes = operations.iter().enumerate().map(|(index, write)| match write {
+        let outcomes = operations.iter().enumerate().map(|(index, shape)| match shape {
+            Shape::Page => self.kept_or_dropped(),
             _ if index < kept => CrashOutcome::Kept,
-            Some(write) if index == kept && self.flip() => {
+            Shape::Write(write) if index == kept && self.flip() => {
                 let torn = if is_ordered { self.cut(write) } else { self.tear(write) };
                 torn.unwrap_or(CrashOutcome::Dropped)
             }
@@ -65,9 +111,12 @@ impl SeededRng {
         outcomes.collect()
     }
 
-    fn any(&mut self, write: Option<&Write>) -> CrashOutcome {
-        let torn = write.filter(|_| self.below(3) == 0).and_then(|write| self.tear(write));
-        torn.unwrap_or_else(|| if self.flip() { CrashOutcome::Kept } else { CrashOutcome::Dropped })
+    fn any(&mut self, shape: &Shape) -> CrashOutcome {
+        let torn = match shape {
+            Shape::Write(write) if self.below(3) == 0 => self.tear(write),
+            _ => None,
+        };
+        torn.unwrap_or_else(|| self.kept_or_dropped())
     }
 
     /// A crash outcome that keeps only the first sectors of `write`; `None` if the write has one
@@ -99,4 +148,11 @@ impl SeededRng {
 
 fn sectors(write: &Write) -> Range<u64> {
     write.bytes.start / SECTOR..write.bytes.end.div_ceil(SECTOR)
+}
+
+/// Draws whether a failed sync loses each of its `pages` pages. Half of such syncs lose all.
+pub(super) fn lost_in_failed_sync(seed: u64, pages: usize) -> Vec<bool> {
+    let mut rng = SeededRng(ChaCha8Rng::seed_from_u64(seed));
+    let loses_all = rng.flip();
+    (0..pages).map(|_| loses_all || rng.flip()).collect()
 }

@@ -3,17 +3,24 @@
 //! Paths are the tracer's. A method that takes `execute` calls it once, to make the change.
 //! `execute` returns the result of the system call, which is negative if the call has failed.
 
+mod cache;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::{fs, io};
 
 use super::contents::{Edit, Undo};
+use super::copy::Copier;
+use super::image::Image;
 use super::inode::{Identity, Inode};
 use super::log::{BYTES_MAX, Log, Scope, Serial};
 use super::names::{DirectoryOperation, Place};
-use super::report::{PowerLoss, Revived, Uncovered};
+use super::pages::{LostPages, MappedFile};
+use super::report::{Origin, Originals, PowerLoss, Revived, Uncovered};
+use crate::point::Point;
 
 /// The directories whose contents are on no disk.
 const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -47,6 +54,7 @@ struct Sync {
 }
 
 /// The state of a `Disk`: its undo log, its running syncs, and the writes that it can't undo.
+#[derive(Default)]
 pub(crate) struct Recorder {
     /// The path of the disk's directory on the host. If it is `None`, the disk only delays calls
     /// such as `fsync`, and records no write.
@@ -59,12 +67,19 @@ pub(crate) struct Recorder {
     uncovered: BTreeSet<Uncovered>,
     /// Whether there has been a shared mapping of a file that `mprotect` could make writable.
     pub may_unprotect: bool,
+    /// What makes the next operation.
+    origin: Origin,
+    /// Whether writes through shared mappings are logged. Otherwise they are reported as uncovered.
+    pub watches_mappings: bool,
+    /// The files that are watched for writes through a shared mapping.
+    mapped: BTreeMap<Identity, MappedFile>,
+    /// The pages that failed syncs have lost, by their files.
+    lost_pages: BTreeMap<Identity, LostPages>,
 }
 
 impl Recorder {
     pub fn new(directory: Option<PathBuf>) -> Self {
-        let (further_directories, log, syncs, uncovered) = Default::default();
-        Self { directory, further_directories, log, syncs, uncovered, may_unprotect: false }
+        Self { directory, ..Self::default() }
     }
 
     pub fn add_directory(&mut self, directory: PathBuf) {
@@ -83,13 +98,66 @@ impl Recorder {
         self.uncovered.iter().cloned().collect()
     }
 
+    /// Notes the point of the system call that is handled next, if that is at one.
+    pub fn note_point(&mut self, point: Option<Arc<Point>>) {
+        self.origin = point.map_or(Origin::Unknown, Origin::Call);
+    }
+
     pub fn lose_power(&mut self, seed: u64) -> io::Result<(PowerLoss, Revived)> {
         self.syncs.clear();
+        self.evict_lost_pages()?;
         let Some(directory) = &self.directory else { return Ok(Default::default()) };
         self.log.lose_power(directory, seed)
     }
 
-    pub fn begin_sync(&mut self, thread: i32, scope: Scope, result: i64) {
+    pub fn image(&mut self, seed: u64) -> Image {
+        self.log_mapped_writes(Scope::All);
+        self.log.image(seed)
+    }
+
+    pub fn crash_image(&mut self) -> Image {
+        self.log_mapped_writes(Scope::All);
+        if self.uncovered.iter().any(|way| !matches!(way, Uncovered::OutsideFolder(_))) {
+            self.log.count_unlogged();
+        }
+        self.log.crash_image()
+    }
+
+    pub fn images_to_try(&mut self, seed: u64) -> Vec<Image> {
+        self.log_mapped_writes(Scope::All);
+        self.log.images_to_try(seed)
+    }
+
+    pub fn write_image(&self, image: &Image, to: &Path) -> io::Result<Originals> {
+        let directory = self.directory.as_deref().ok_or(io::ErrorKind::Unsupported)?;
+        let mut copier = Copier::new(directory.parent().unwrap_or(directory), to);
+        for directory in self.directory.iter().chain(&self.further_directories) {
+            copier.copy_tree(
+                directory,
+                &to.join(directory.file_name().unwrap_or_default()),
+                &[],
+            )?;
+        }
+        let revived = self.log.rewrite(to, &image.outcomes, Some(&mut copier))?;
+        let of_revived =
+            revived.iter().filter_map(|(old, new)| Some((*new, *copier.originals.get(old)?)));
+        let of_revived = Vec::from_iter(of_revived);
+        copier.originals.extend(of_revived);
+        Ok(copier.originals)
+    }
+
+    pub fn mapped_files(&self) -> Vec<String> {
+        let files = BTreeMap::from_iter(self.mapped.values().map(|it| (it.number, &*it.name)));
+        files.into_values().map(str::to_owned).collect()
+    }
+
+    pub fn begin_sync(&mut self, thread: i32, mut scope: Scope, result: i64) {
+        if let Scope::Pages { file, .. } = scope
+            && !self.watches_mappings
+        {
+            scope = Scope::File(file);
+        }
+        self.log_mapped_writes(scope);
         self.syncs.insert(thread, Sync { scope, end: self.log.next_serial(), result });
     }
 
@@ -118,7 +186,7 @@ impl Recorder {
                     bytes.end = bytes.start + result as u64;
                 }
                 if !matches!(&undo.edit, Edit::Write(bytes) if bytes.is_empty()) {
-                    self.log.add_edit(inode, undo);
+                    self.log_edit(inode, undo, self.origin.clone());
                 }
             }
             Ok(None) => {}
@@ -140,6 +208,7 @@ impl Recorder {
             Some(inode) => inode,
             None => self.admit(Inode::at(file)?)?,
         };
+        self.log_mapped_writes_under(inode.identity, &edit, metadata.len());
         match Undo::prepare(&inode, metadata.len(), edit, BYTES_MAX) {
             Err(error) if error.kind() == io::ErrorKind::FileTooLarge => {
                 Err(Unlogged::TooLarge(inode.identity))
@@ -205,6 +274,7 @@ impl Recorder {
         let result = execute()?;
         if result >= 0 {
             if crosses_border {
+                self.log.count_unlogged();
                 self.write_back_all();
             }
             self.add_directory_operation(change);
@@ -212,31 +282,12 @@ impl Recorder {
         Ok(result)
     }
 
-    /// Notes that the regular file at `file` has a mapping that is shared and writable.
-    pub fn mapped(&mut self, file: &Path) {
-        let admitted = Inode::at(file).map_err(Unlogged::from).and_then(|inode| self.admit(inode));
-        match admitted.and_then(|inode| Ok(fs::read_link(inode.path())?)) {
-            Ok(real) => self.mapped_at(&real),
-            Err(reason) => self.skip(reason),
-        }
-    }
-
-    /// Notes a shared and writable mapping of the file that `/proc` shows as `real`. The file may
-    /// have been removed.
-    pub fn mapped_at(&mut self, real: &Path) {
-        if self.contains(real) {
-            Uncovered::SharedMapping(self.shown(real)).add_to(&mut self.uncovered);
-        } else if real.is_file() {
-            self.skip(self.outside(real));
-        }
-    }
-
     fn add_directory_operation(&mut self, change: Result<DirectoryOperation, Unlogged>) {
         match change {
             // A rename to another name of the same file does nothing.
             Ok(DirectoryOperation { file, displaced: Some(other), .. })
                 if file.identity == other.identity => {}
-            Ok(change) => self.log.add_directory_operation(change),
+            Ok(change) => self.log.add_directory_operation(change, self.origin.clone()),
             Err(reason) => self.skip(reason),
         }
     }
@@ -305,7 +356,12 @@ impl Recorder {
     fn skip(&mut self, reason: Unlogged) {
         match reason {
             Unlogged::Volatile => {}
-            Unlogged::TooLarge(file) => self.log.sync(Scope::File(file), self.log.next_serial()),
+            Unlogged::TooLarge(file) => {
+                self.log.count_unlogged();
+                self.lost_pages.remove(&file);
+                self.take_mapped_writes(file, &(0..u64::MAX));
+                self.log.sync(Scope::File(file), self.log.next_serial());
+            }
             Unlogged::Uncovered(way) => {
                 if way == Uncovered::Unrecorded {
                     self.write_back_all();

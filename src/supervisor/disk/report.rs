@@ -2,17 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::{fmt, mem};
 
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
+use crate::point::Point;
 
 /// The most files that are listed for each variant of `Uncovered`.
 const UNCOVERED_MAX: usize = 8;
 
 /// The removed files that a power loss has brought back, each with its identity from then on.
 pub(crate) type Revived = BTreeMap<Identity, Identity>;
+
+/// The identity of the original of each file in an image, by that file's own identity.
+pub(crate) type Originals = BTreeMap<Identity, Identity>;
 
 /// The number of unsynced operations that a power loss has kept, dropped and torn.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +47,28 @@ impl fmt::Display for PowerLoss {
     }
 }
 
+/// What has made an operation on a disk.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Origin {
+    /// The system call at this point.
+    Call(Arc<Point>),
+    /// A write to one page of the file with this path, through a shared mapping.
+    Mapping(Arc<str>),
+    /// A system call that was not observed, or that is at no point.
+    #[default]
+    Unknown,
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Origin::Call(point) => point.fmt(f),
+            Origin::Mapping(path) => write!(f, "write a mapped page of {path}"),
+            Origin::Unknown => f.write_str("change a file that had no name"),
+        }
+    }
+}
+
 /// A write that a simulated power loss can't undo.
 ///
 /// A path in the disk's directory or beside it is relative to that directory, and any other is
@@ -50,7 +77,7 @@ impl fmt::Display for PowerLoss {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Uncovered {
-    /// This file has had a mapping that is shared and writable.
+    /// This file has had a mapping that is shared and writable, and the disk has not watched it.
     SharedMapping(PathBuf),
     /// This file or directory is outside the disk's directory, and was written, created or removed.
     OutsideFolder(PathBuf),

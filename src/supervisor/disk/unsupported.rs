@@ -1,16 +1,19 @@
 //! The disk where no program can be supervised, so that nothing is ever unsynced.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::report::{PowerLoss, Revived, Uncovered};
+use super::image::Image;
+use super::report::{Originals, PowerLoss, Revived, Uncovered};
 
 /// A stand-in for a disk's recorder, which records nothing.
-pub(crate) struct Recorder;
+pub(crate) struct Recorder {
+    pub watches_mappings: bool,
+}
 
 impl Recorder {
     pub fn new(_: Option<PathBuf>) -> Self {
-        Self
+        Self { watches_mappings: false }
     }
 
     pub fn add_directory(&mut self, _: PathBuf) {}
@@ -21,7 +24,41 @@ impl Recorder {
         Ok(Default::default())
     }
 
+    pub fn evict_lost_pages(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+
+    pub fn image(&mut self, _: u64) -> Image {
+        Image::default()
+    }
+
+    pub fn crash_image(&mut self) -> Image {
+        Image::default()
+    }
+
+    pub fn images_to_try(&mut self, _: u64) -> Vec<Image> {
+        Vec::new()
+    }
+
+    pub fn write_image(&self, _: &Image, _: &Path) -> io::Result<Originals> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    pub fn mapped_files(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     pub fn uncovered(&self) -> Vec<Uncovered> {
         Vec::new()
     }
+}
+
+/// Fails, since only supervised programs need such a copy.
+pub fn copy_directory(_: &Path, _: &Path, _: &[PathBuf]) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Fails, since only supervised programs need such a digest.
+pub fn digest_of_directory(_: &Path) -> io::Result<u64> {
+    Err(io::ErrorKind::Unsupported.into())
 }

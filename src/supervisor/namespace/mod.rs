@@ -2,6 +2,7 @@
 #![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 
 mod inodes;
+mod stored_times;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -13,6 +14,7 @@ use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
 pub(crate) use inodes::{Inodes, Times};
+pub use stored_times::backdate_directory;
 
 use crate::disk::{Disk, PowerLoss};
 
@@ -116,6 +118,8 @@ pub(crate) struct PrivateFiles {
     /// The entries of the host's `/tmp` that have been copied to the machine's. The host's entry is
     /// hidden from then on, even if the copy is removed.
     pub copied: RefCell<BTreeSet<PathBuf>>,
+    /// The points of the mounts below `/tmp`, which hide both the host's files and the machine's.
+    pub mounts_in_tmp: Vec<PathBuf>,
     pub inodes: RefCell<Inodes>,
     pub socket_names: RefCell<Vec<SocketName>>,
 }
@@ -164,8 +168,11 @@ impl Namespace {
             mounts.push(Mount::new(Path::new("/").join(name), directory.join(name)));
         }
         let (copied, inodes, socket_names) = Default::default();
+        let points = self.mounts.iter().map(|mount| mount.point.clone());
+        let mounts_in_tmp = points.filter(|point| point.starts_with(TMP)).collect();
         let directory = directory.to_owned();
-        self.private = Some(Rc::new(PrivateFiles { directory, copied, inodes, socket_names }));
+        let private = PrivateFiles { directory, copied, mounts_in_tmp, inodes, socket_names };
+        self.private = Some(Rc::new(private));
         self.mounts = mounts.into();
         self.take_inventory();
         Ok(self)

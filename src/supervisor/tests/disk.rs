@@ -2,6 +2,8 @@
 
 mod interpreter;
 mod model;
+mod pages;
+mod points;
 
 use std::collections::BTreeSet;
 use std::fs;

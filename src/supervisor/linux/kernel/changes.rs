@@ -11,7 +11,7 @@ use nix::libc::*;
 use super::Kernel;
 use super::descriptors::File;
 use super::disk::{DiskCall, written_file};
-use super::path_requests::{Named, Request, followed, path, request};
+use super::path_requests::{Named, Request, followed, path, real_path, request};
 use super::thread::Syscall;
 use crate::Rules;
 use crate::disk::path_of;
@@ -37,11 +37,6 @@ pub(super) struct Change {
     /// The file that is at the path before the call.
     before: Option<Identity>,
     effect: Effect,
-}
-
-/// The path `path` without symbolic links, except for its last name.
-fn real_path(path: &Path) -> Option<PathBuf> {
-    Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }
 
 /// The changes that `call` makes by a path, if it succeeds.

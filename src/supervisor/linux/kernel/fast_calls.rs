@@ -43,6 +43,7 @@ impl Kernel {
             let file = process.descriptors.get(fd);
             file.is_ok_and(|file| self.streams.find(&file) == Some(stream))
                 && !self.awaits_write_to_preempt()
+                && !(stream == Stream::Stdout && self.observes_stdout())
         };
         let futex = |(call, wait): &(Syscall, Wait)| match wait.event {
             Event::Futex { address, .. } if call.process == thread.process => Some(address),

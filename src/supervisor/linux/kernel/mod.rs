@@ -2,8 +2,8 @@
 //!
 //! This file has the state. `scheduler` picks threads, `stops` runs them, and `preemptions` carries
 //! out the pending preemptions. `thread` and `descriptors` have the state of threads and of open
-//! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, and the
-//! other modules handle one family of them each.
+//! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, `points`
+//! finds those at which faults can strike, and the other modules handle one family of calls each.
 
 mod changes;
 mod denials;
@@ -19,6 +19,7 @@ mod machine;
 mod namespace;
 mod network;
 mod path_requests;
+mod points;
 mod polls;
 mod preemptions;
 mod process_files;
@@ -57,6 +58,7 @@ use super::watchdog::SharedState;
 use super::{core_file, loader, sys};
 use crate::devices::Devices;
 use crate::network::Interface;
+use crate::point::Point;
 use crate::time::Time;
 use crate::{Failure, Launch, Output, Rules, Switch};
 use denials::Denials;
@@ -153,6 +155,8 @@ pub(super) struct Kernel {
     /// The names of the calls that were in `refusal` at some point of this step.
     refused_calls: BTreeSet<&'static str>,
     denials: Denials,
+    /// The thread and the point at which the observer has ended the last step, or ends this one.
+    stopped: Option<(Id, Point)>,
     /// Whether the program ends by a power loss, at which Linux cleans nothing up.
     pub has_lost_power: bool,
     failure: Option<Failure>,
@@ -270,6 +274,7 @@ impl Kernel {
             refusal: None,
             refused_calls: BTreeSet::new(),
             denials: Denials::default(),
+            stopped: None,
             has_lost_power: false,
             failure: None,
         };
@@ -338,6 +343,8 @@ impl Kernel {
             refused_calls: std::mem::take(&mut self.refused_calls),
             switches: std::mem::take(&mut self.switches),
             denials: self.denials.recent(),
+            point: self.stopped.as_ref().map(|(_, point)| point.clone()),
+            has_other_processes: self.processes.keys().any(|id| *id != self.root),
             ..self.streams.capture.take()
         }
     }

@@ -107,3 +107,8 @@ pub(super) fn followed(call: &Syscall, path: PathBuf) -> PathBuf {
     let mut targets = std::iter::successors(target(&path), target).take(LINKS_MAX);
     targets.find_map(|target| of_tracee(call, &target)).unwrap_or(path)
 }
+
+/// The path `path` without symbolic links, except for its last name.
+pub(super) fn real_path(path: &Path) -> Option<PathBuf> {
+    Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
+}

@@ -56,13 +56,19 @@ pub(super) struct TimeSlice {
 }
 
 impl Kernel {
-    /// Runs threads until all wait or the program fails. Returns the time at which the program has
-    /// to be woken, if there is one.
+    /// Runs threads until all wait, one stops at a point, or the program fails. Returns the time at
+    /// which the program has to be woken, if there is one.
     pub(super) fn run_until_idle(&mut self) -> Result<Option<Time>> {
         self.brief_waits = 0;
         self.reset_priority(Priority::Low);
         let mut ready = Vec::new();
+        if let Some((id, _)) = self.stopped.take() {
+            self.run_thread(id)?;
+        }
         while self.failure.is_none() {
+            if self.stopped.is_some() {
+                return Ok(Some(self.clock.now()));
+            }
             self.streams.feed();
             self.update_sockets()?;
             self.expire_timers()?;
@@ -226,6 +232,7 @@ impl Kernel {
         }
         self.count_work(&call);
         let action = self.dispatch(&mut call);
+        call.is_resumed = matches!(action, Ok(Action::Stop(_)));
         let error = action.as_ref().err().copied();
         if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, self.rules)) {
             self.note_denial(Denied::Call(name));
@@ -247,6 +254,10 @@ impl Kernel {
                 self.count_empty_poll(call.thread)?;
             }
             Action::Wait(wait) => self.begin_wait(call, wait)?,
+            Action::Stop(point) => {
+                self.stopped = Some((call.thread, point));
+                self.thread(call.thread)?.unhandled = Some(call);
+            }
         }
         Ok(false)
     }

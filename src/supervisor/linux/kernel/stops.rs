@@ -128,6 +128,7 @@ impl Kernel {
                 deadline: None,
                 written: 0,
                 replaced_arguments: None,
+                is_resumed: false,
             })));
         }
         Ok(match libc::WSTOPSIG(status) {

@@ -8,13 +8,14 @@ use nix::sys::ptrace;
 use nix::{Result, libc};
 
 use super::descriptors::File;
-use crate::linux::breakpoints;
 use crate::linux::affinity::Placement;
+use crate::linux::breakpoints;
 use crate::linux::clock::Deadline;
 use crate::linux::spin::Spin;
 use crate::linux::sys;
 use crate::linux::tracee::{Tracee, with_arguments};
 use crate::network::SocketId;
+use crate::point::Point;
 use crate::time::Time;
 
 /// The virtual id of a thread, a process or a process group.
@@ -34,7 +35,8 @@ pub(super) struct Thread {
     /// Whether a signal may be pending that ends the thread's wait or spin.
     pub may_have_signal: bool,
     pub priority: Priority,
-    /// The system call before which the thread was preempted, to be handled when it resumes.
+    /// The system call before which the thread was preempted or stopped, to be handled when it
+    /// resumes.
     pub unhandled: Option<Syscall>,
     /// The memory on which the thread spins, if it does.
     pub spin: Option<Spin>,
@@ -113,6 +115,8 @@ pub(super) struct Syscall {
     pub written: usize,
     /// The arguments with which the call is handled, if they are not the program's.
     pub replaced_arguments: Option<[u64; 6]>,
+    /// Whether the last step has ended at this call's point, which is not observed again.
+    pub is_resumed: bool,
 }
 
 impl Syscall {
@@ -200,6 +204,8 @@ pub(super) enum Action {
     Repeat,
     /// The thread waits, and the handler usually runs again afterwards.
     Wait(Wait),
+    /// The step ends at this point, and the call is handled first in the next step.
+    Stop(Point),
 }
 
 /// What a thread waits for in a system call: an event or a deadline, whichever comes first.

@@ -3,25 +3,54 @@
 //! It keeps no file open between scripts, so one process serves for many losses of power. In data,
 //! `a*3` stands for `aaa`.
 
+use std::cell::{Cell, RefCell};
 use std::ffi::CString;
 use std::fs::{self, File};
 use std::io::{self, IoSlice, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, FileTypeExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::libc::{self, MAP_PRIVATE, MAP_SHARED, PROT_READ, PROT_WRITE};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, MemfdFlags, Mode, RenameFlags};
-use seedbed_supervisor::disk::Disk;
+use seedbed_supervisor::disk::{Disk, Image};
 use seedbed_supervisor::local::{Devices, LocalProcess, Tracer, with_tracer};
+use seedbed_supervisor::point::{CallKind, Decision, DiskError, Observer, Point};
 use seedbed_supervisor::{Launch, Output, Rules};
 
 use crate::common::guest;
 
+/// The observer of a machine's points.
+#[derive(Default)]
+pub struct Points {
+    /// The points at files so far, in words.
+    pub seen: RefCell<Vec<String>>,
+    /// The kind of the next call that fails.
+    pub failing: Cell<Option<CallKind>>,
+    /// Whether a step ends at each point of a file.
+    pub stops: Cell<bool>,
+}
+
+impl Observer for Points {
+    fn decide(&self, point: &Point) -> Decision {
+        if point.kind == CallKind::Send {
+            return Decision::Proceed;
+        }
+        self.seen.borrow_mut().push(point.to_string());
+        if self.failing.get() == Some(point.kind) {
+            self.failing.set(None);
+            return Decision::Fail(DiskError::Eio);
+        }
+        if self.stops.get() { Decision::Stop } else { Decision::Proceed }
+    }
+}
+
 pub struct Machine<'a> {
     pub disk: Disk,
+    pub points: Rc<Points>,
     pub folder: PathBuf,
     tracer: &'a Tracer,
     launch: Launch,
@@ -37,15 +66,17 @@ pub fn with_machine(disk: fn(&Path) -> io::Result<Disk>, test: impl Fn(&mut Mach
     (launch.folder, launch.rules) = (folder.clone(), Rules::V2);
     let work = |tracer: &Tracer| {
         let disk = disk(&folder).unwrap();
-        let process = spawn(tracer, &launch, &disk);
-        test(&mut Machine { disk, folder, tracer, launch, process, now: 0 });
+        let points = Rc::default();
+        let process = spawn(tracer, &launch, &disk, &points);
+        test(&mut Machine { disk, points, folder, tracer, launch, process, now: 0 });
     };
     with_tracer(work).unwrap();
 }
 
-fn spawn(tracer: &Tracer, launch: &Launch, disk: &Disk) -> LocalProcess {
+fn spawn(tracer: &Tracer, launch: &Launch, disk: &Disk, points: &Rc<Points>) -> LocalProcess {
     let mut devices = Devices::default();
     devices.disk.replace(disk.clone());
+    devices.observer.replace(Rc::clone(points) as Rc<dyn Observer>);
     tracer.spawn_with(launch, devices).unwrap()
 }
 
@@ -68,7 +99,7 @@ impl Machine<'_> {
     }
 
     pub fn restart(&mut self) {
-        self.process = spawn(self.tracer, &self.launch, &self.disk);
+        self.process = spawn(self.tracer, &self.launch, &self.disk, &self.points);
     }
 
     /// Replaces the disk's contents with `entries`. The name of a directory ends with a slash.
@@ -86,6 +117,13 @@ impl Machine<'_> {
     /// The disk's contents, as in `folder/ folder/file=abc0*2 link->target pipe|`.
     pub fn listing(&self) -> String {
         list(&self.folder, "").join(" ")
+    }
+
+    /// The contents that the disk has in `image`, as in a `listing`.
+    pub fn listing_of(&self, image: &Image) -> String {
+        let copy = tempfile::tempdir().unwrap();
+        self.disk.write_image(image, copy.path()).unwrap();
+        list(&copy.path().join("node"), "").join(" ")
     }
 }
 
@@ -119,7 +157,12 @@ fn interpret() {
     for script in io::stdin().lines() {
         for command in script.unwrap().split("; ") {
             let words = Vec::from_iter(command.split(' '));
-            change_file(&words).unwrap_or_else(|error| panic!("{command}: {error}"));
+            match &words[..] {
+                ["failing", rest @ ..] => {
+                    assert_eq!(change_file(rest).unwrap_err().raw_os_error(), Some(libc::EIO));
+                }
+                _ => change_file(&words).unwrap_or_else(|error| panic!("{command}: {error}")),
+            }
         }
         println!("\ndone");
     }
@@ -145,7 +188,16 @@ fn syscall(number: i64, arguments: &[i64]) -> io::Result<i64> {
 }
 
 fn map(file: &File, access: i32, flags: i32) -> io::Result<i64> {
-    syscall(libc::SYS_mmap, &[0, 1, access.into(), flags.into(), file.as_raw_fd().into()])
+    syscall(libc::SYS_mmap, &[0, 1 << 16, access.into(), flags.into(), file.as_raw_fd().into()])
+}
+
+/// Copies `bytes` to the file at `path` from `offset` on, through a shared mapping.
+#[expect(unsafe_code, reason = "a mapping is written without a system call")]
+fn store(path: &str, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    let address = map(&open(path, 0)?, PROT_WRITE, MAP_SHARED)? as u64 + offset;
+    // SAFETY: the scripts stay within the file and its mapping, which nothing else refers to.
+    unsafe { std::ptr::copy_nonoverlapping(bytes.as_ptr(), address as *mut u8, bytes.len()) };
+    Ok(())
 }
 
 fn change_file(words: &[&str]) -> io::Result<()> {
@@ -178,6 +230,7 @@ fn change_file(words: &[&str]) -> io::Result<()> {
             rustix::fs::fallocate(open(path, 0)?, mode, number(at), number(length))?;
         }
         ["map", path] => _ = map(&open(path, 0)?, PROT_WRITE, MAP_SHARED)?,
+        ["store", path, at, bytes] => store(path, number(at), &data(bytes))?,
         ["map-private", path] => _ = map(&open(path, 0)?, PROT_WRITE, MAP_PRIVATE)?,
         ["mprotect", path] => {
             let address = map(&open(path, 0)?, PROT_READ, MAP_SHARED)?;
@@ -251,6 +304,10 @@ fn sync(words: &[&str]) -> io::Result<()> {
         }
         ["msync", path] => {
             let address = map(&open(path, 0)?, PROT_READ, MAP_SHARED)?;
+            syscall(libc::SYS_msync, &[address, 1, libc::MS_SYNC.into()])?;
+        }
+        ["msync", path, at] => {
+            let address = map(&open(path, 0)?, PROT_READ, MAP_SHARED)? + number(at) as i64;
             syscall(libc::SYS_msync, &[address, 1, libc::MS_SYNC.into()])?;
         }
         ["write-during-fsync", path, bytes] => std::thread::scope(|scope| {

@@ -1,7 +1,8 @@
 //! A second opinion: syncs and power losses (`docs/semantics.md`, *Files*), by brute force.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::path::Path;
+use std::{fs, io};
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -118,12 +119,16 @@ fn outcome(machine: &mut Machine<'_>, script: &str, seed: u64) -> (Folder, Power
     machine.reset(&[("a", &[b'x'; RECORD]), ("b", &[b'y'; 2 * RECORD])]);
     machine.run(script);
     let loss = machine.disk.lose_power(seed).unwrap();
+    (records_in(&machine.folder), loss)
+}
+
+fn records_in(folder: &Path) -> Folder {
     let record = |bytes: &[u8]| Some(bytes[0]).filter(|&it| it != 0 && bytes == [it; RECORD]);
-    let files = fs::read_dir(&machine.folder).unwrap().map(Result::unwrap).map(|entry| {
+    let files = fs::read_dir(folder).unwrap().map(Result::unwrap).map(|entry| {
         let records = fs::read(entry.path()).unwrap().chunks(RECORD).map(record).collect();
         (entry.file_name().to_str().unwrap().parse().unwrap(), records)
     });
-    (files.collect(), loss)
+    files.collect()
 }
 
 #[test]
@@ -147,5 +152,64 @@ fn power_losses_leave_the_folders_that_the_file_model_allows() {
             assert_eq!(first, (outcome(machine, &script, 1), machine.listing()), "{script}");
         }
         assert!(losses.iter().any(|loss| loss.kept > 0 && loss.dropped > 0 && loss.torn > 0));
+    });
+}
+
+/// Runs `script`, and compares the image of the power loss that `seed` draws with that loss itself.
+/// Returns whether anything is lost.
+fn compare_image(machine: &mut Machine<'_>, script: &str, seed: u64) -> bool {
+    machine.reset(&[("a", &[b'x'; RECORD]), ("b", &[b'y'; 2 * RECORD]), ("m", &[b'z'; 9000])]);
+    machine.run(script);
+    let (before, image) = (machine.listing(), machine.disk.image(seed));
+    let copy = machine.listing_of(&image);
+    assert_eq!(machine.listing(), before, "{script}: an image has changed the disk");
+    let loss = machine.disk.lose_power(seed).unwrap();
+    assert_eq!((copy, image.lost.len()), (machine.listing(), loss.dropped + loss.torn), "{script}");
+    !image.lost.is_empty()
+}
+
+#[test]
+fn an_image_is_what_the_same_power_loss_leaves() {
+    const FURTHER: [&str; 5] = [
+        "sync",
+        "mkdir d; create d/e; write d/e e*600; rename d/e d/f; rename d g",
+        "link m n; store m 4000 s*200; unlink m; symlink n l",
+        "mkdir d; rename m d/m; sync; write d/m w; unlink d/m; rmdir d",
+        "tmpfile t u; exchange u m; append m v",
+    ];
+    let posix = |folder: &_| Disk::new(folder).map(Disk::with_mapped_pages);
+    let journaled = |folder: &_| Ok(Disk::new(folder)?.with_mapped_pages().with_journaled_names());
+    for disk in [posix, journaled] as [fn(&Path) -> io::Result<Disk>; 2] {
+        with_machine(disk, |machine| {
+            let (mut random, mut losses) = (ChaCha8Rng::seed_from_u64(1), 0);
+            for further in FURTHER.iter().cycle().take(300) {
+                let script = format!("{further}; {}", script(&mut random).0);
+                losses += u32::from(compare_image(machine, &script, random.next_u64()));
+            }
+            assert!(losses > 150, "{losses}");
+        });
+    }
+}
+
+#[test]
+fn the_images_that_a_search_tries_are_allowed_by_the_file_model() {
+    with_machine(Disk::new, |machine| {
+        let (mut random, mut tried) = (ChaCha8Rng::seed_from_u64(2), 0);
+        for seed in 0..60 {
+            let (script, allowed) = script(&mut random);
+            machine.reset(&[("a", &[b'x'; RECORD]), ("b", &[b'y'; 2 * RECORD])]);
+            machine.run(&script);
+            let mut by_signature = BTreeMap::new();
+            for image in machine.disk.images_to_try(seed) {
+                let copy = tempfile::tempdir().unwrap();
+                machine.disk.write_image(&image, copy.path()).unwrap();
+                let folder = records_in(&copy.path().join("node"));
+                assert!(allowed.contains(&folder), "{script}: {folder:?}");
+                assert_eq!(*by_signature.entry(image.signature).or_insert(folder.clone()), folder);
+                tried += 1;
+            }
+            machine.disk.lose_power(0).unwrap();
+        }
+        assert!(tried > 300, "{tried}");
     });
 }

@@ -1,14 +1,15 @@
-//! Shared mappings of files. A write through one needs no system call, so the disk can't log it,
-//! and only reports the file as uncovered.
+//! Shared mappings of files. A write through one needs no system call, so the disk is told which
+//! files it has to watch.
 
 use std::ffi::OsStr;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
 use nix::fcntl::OFlag;
 use nix::libc::{self, MAP_ANONYMOUS, MAP_SHARED, MS_SYNC, PROT_WRITE};
 
-use crate::disk::{Identity, Recorder, path_of};
+use crate::disk::{Recorder, path_of};
 use crate::linux::kernel::descriptors::Descriptors;
 use crate::linux::kernel::thread::Syscall;
 
@@ -19,7 +20,7 @@ pub(super) fn note(call: &Syscall, descriptors: &Descriptors, recorder: &mut Rec
     let is_writable = access & PROT_WRITE != 0;
     if call.number() != libc::SYS_mmap {
         if is_writable && recorder.may_unprotect {
-            shared_files(call).iter().for_each(|file| recorder.mapped_at(file));
+            mapped_ranges(call).iter().for_each(|range| recorder.mapped_at(&range.file));
         }
     } else if flags & (MAP_SHARED | MAP_ANONYMOUS) == MAP_SHARED
         && let Ok(file) = descriptors.get(fd)
@@ -34,27 +35,47 @@ pub(super) fn note(call: &Syscall, descriptors: &Descriptors, recorder: &mut Rec
     }
 }
 
-/// The file for which the `msync` in `call` waits; `None` without `MS_SYNC`, or without a shared
-/// mapping.
-pub(super) fn synced_file(call: &Syscall) -> Option<Identity> {
+/// A part of a file that has a shared mapping.
+pub(in crate::linux::kernel) struct MappedRange {
+    /// The real path of the file, as `/proc` shows it.
+    pub file: PathBuf,
+    pub bytes: Range<u64>,
+}
+
+/// The part of a file for which the `msync` in `call` waits; `None` without `MS_SYNC`, or without a
+/// shared mapping.
+pub(in crate::linux::kernel) fn synced_mapping(call: &Syscall) -> Option<MappedRange> {
     if call.arguments()[2] as i32 & MS_SYNC == 0 {
         return None;
     }
-    shared_files(call).iter().find_map(|file| Some(Identity::of(&file.metadata().ok()?)))
+    // `mprotect` and `madvise` split one mapping into several.
+    let join = |first: MappedRange, next: MappedRange| match first.file == next.file {
+        true => {
+            let (one, other) = (first.bytes, next.bytes);
+            MappedRange { bytes: one.start.min(other.start)..one.end.max(other.end), ..first }
+        }
+        false => first,
+    };
+    mapped_ranges(call).into_iter().filter(|range| range.file.exists()).reduce(join)
 }
 
-/// The files with a shared mapping in the range of addresses that the first two arguments of `call`
-/// give.
-fn shared_files(call: &Syscall) -> Vec<PathBuf> {
+/// The parts of files with a shared mapping in the range of addresses that the first two arguments
+/// of `call` give.
+fn mapped_ranges(call: &Syscall) -> Vec<MappedRange> {
     let [start, length, ..] = call.arguments();
-    let file = |line: &[u8]| {
+    let end = start.saturating_add(length);
+    let range = |line: &[u8]| {
         let fields = Vec::from_iter(line.splitn(6, |byte| *byte == b' '));
-        let [range, [.., b's'], _, _, _, path] = fields[..] else { return None };
+        let [range, [.., b's'], offset, _, _, path] = fields[..] else { return None };
         let (from, to) = str::from_utf8(range).ok()?.split_once('-')?;
-        let [from, to] = [from, to].map(|address| u64::from_str_radix(address, 16).ok());
-        let overlaps = from? < start.saturating_add(length) && start < to?;
-        overlaps.then(|| OsStr::from_bytes(path.trim_ascii_start()).into())
+        let number = |text| u64::from_str_radix(text, 16).ok();
+        let (from, to, offset) =
+            (number(from)?, number(to)?, number(str::from_utf8(offset).ok()?)?);
+        (from < end && start < to).then(|| MappedRange {
+            file: OsStr::from_bytes(path.trim_ascii_start()).into(),
+            bytes: offset + (start.max(from) - from)..offset + (end.min(to) - from),
+        })
     };
     let maps = std::fs::read(format!("/proc/{}/maps", call.tracee.0)).unwrap_or_default();
-    maps.split(|byte| *byte == b'\n').filter_map(file).collect()
+    maps.split(|byte| *byte == b'\n').filter_map(range).collect()
 }

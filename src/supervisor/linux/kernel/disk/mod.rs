@@ -17,8 +17,9 @@ use rand_chacha::rand_core::Rng;
 use super::Kernel;
 use super::jitter::Jitter;
 use super::thread::{Action, Event, Syscall, Wait};
-use crate::disk::{Recorder, Scope};
+use crate::disk::{Identity, Recorder, Scope};
 use crate::time::{MICROSECOND, Time};
+pub(super) use mappings::synced_mapping;
 pub(super) use writes::written_file;
 
 const SYNC_MIN: Time = MICROSECOND.times(500);
@@ -87,7 +88,10 @@ impl Kernel {
             SYS_syncfs => self.file(call).map(|_| Some(Scope::All))?,
             // This call writes no metadata, and does not flush the disk's cache.
             SYS_sync_file_range => return self.file(call).map(|_| Some(Action::Return(0))),
-            SYS_msync => mappings::synced_file(call).map(Scope::File),
+            SYS_msync => synced_mapping(call).and_then(|range| {
+                let file = Identity::of(&range.file.metadata().ok()?);
+                Some(Scope::Pages { file, start: range.bytes.start, end: range.bytes.end })
+            }),
             _ => {
                 let file = self.file(call)?;
                 if file.flags()?.contains(OFlag::O_PATH) {

@@ -32,6 +32,10 @@ impl PrivateFiles {
         joined(&self.directory, shown.strip_prefix("/").unwrap_or(shown))
     }
 
+    fn is_mounted(&self, shown: &Path) -> bool {
+        self.mounts_in_tmp.iter().any(|point| shown.starts_with(point))
+    }
+
     /// Whether the machine sees the host's entry at `shown`, a path in `/tmp`. It never sees a
     /// socket, a named pipe or a device, by which it would reach other programs.
     fn shows_host_entry(&self, shown: &Path) -> bool {
@@ -46,9 +50,9 @@ impl PrivateFiles {
     }
 
     /// The real path for the absolute path `shown`, which has no `..`; `None` unless it is in
-    /// `/tmp`.
+    /// `/tmp`, and in no mount there.
     pub(super) fn locate(&self, shown: &Path, access: Access) -> Option<PathBuf> {
-        if !shown.starts_with(TMP) {
+        if !shown.starts_with(TMP) || self.is_mounted(shown) {
             return None;
         } else if access == Access::Read {
             return Some(if self.shows_host_entry(shown) { shown.into() } else { self.own(shown) });
@@ -64,7 +68,8 @@ impl PrivateFiles {
 
     /// The names of the host's entries that the machine sees in the directory `shown`.
     pub(super) fn host_entries(&self, shown: &Path) -> Vec<OsString> {
-        let is_shared = shown.starts_with(TMP) && shown != Path::new(TMP);
+        let is_shared =
+            shown.starts_with(TMP) && shown != Path::new(TMP) && !self.is_mounted(shown);
         let entries = is_shared.then(|| shown.read_dir()).into_iter().flatten().flatten().flatten();
         entries.filter(|it| self.shows_host_entry(&it.path())).map(|it| it.file_name()).collect()
     }

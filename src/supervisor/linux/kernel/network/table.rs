@@ -119,7 +119,7 @@ impl Sockets {
         })
     }
 
-    pub(super) fn handle(&self, file: &Rc<File>) -> Option<Handle> {
+    pub(in crate::linux::kernel) fn handle(&self, file: &Rc<File>) -> Option<Handle> {
         Some(Handle { id: *self.by_inode.get(&file.status.st_ino)?, file: Rc::clone(file) })
     }
 

@@ -124,15 +124,22 @@ pub(super) fn is_unobserved(number: i64, rules: Rules) -> bool {
 }
 
 impl Kernel {
-    /// Offers `call` to the network interface, the namespace and the disk. If none of them handles
-    /// it, the call gets the treatment of its row.
+    /// Offers `call` to the observer of points, the network interface, the namespace and the disk.
+    /// If none of them handles it, the call gets the treatment of its row.
     pub(super) fn dispatch(&mut self, call: &mut Syscall) -> nix::Result<Action> {
         let row = row_of(call.number());
         call.replaced_arguments = None;
         let mut changes = Vec::new();
-        let action = if let Some(action) = self.network_call(call, row.network.map(|it| it.1))? {
+        let action = if let Some(action) = self.observe(call, &Kernel::point_of_transfer)? {
+            action
+        } else if let Some(action) = self.network_call(call, row.network.map(|it| it.1))? {
             action
         } else if let Some(action) = self.namespace_call(call, row.namespace.map(|it| it.1))? {
+            action
+        } else if let Some((_, kind)) = row.disk
+            && let Some(action) =
+                self.observe(call, &|kernel, call| kernel.point_of_disk_call(call, kind))?
+        {
             action
         } else {
             changes = self.begin_changes(call, row.disk.map(|it| it.1));

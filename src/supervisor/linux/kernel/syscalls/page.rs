@@ -20,7 +20,7 @@ const DEVICES: &str = "
 ## Calls that a device takes first
 
 The nodes of a [cluster](servers.md) have all three devices. A Maelstrom node has only a disk, and
-only with `--nemesis power-loss`.
+only with the faults `crash`, `power-loss` and `disk-error`.
 
 | device | calls |
 |---|---|

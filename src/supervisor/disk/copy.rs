@@ -1,0 +1,155 @@
+//! Copies of directory trees, which keep their hard links, symbolic links, holes, permissions and
+//! times of modification.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use std::os::unix::fs::{MetadataExt, lchown, symlink};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use nix::sys::stat::{Mode, SFlag, mknod};
+
+use super::contents::{self, for_each_block};
+use super::inode::{Identity, Inode};
+use super::names::{DirectoryOperation, Place};
+use super::report::Originals;
+
+/// The name under which a file without a name is copied, before the copy loses its name, too.
+const UNNAMED: &str = ".seedbed-unnamed";
+
+/// A copy of files from one directory to another, which knows the copy of each file.
+pub(super) struct Copier<'a> {
+    from: &'a Path,
+    to: &'a Path,
+    /// The path of the copy of each file, by the identity of the original.
+    paths: BTreeMap<Identity, PathBuf>,
+    /// The handles of copies that have been asked for, by the identity of the original.
+    handles: BTreeMap<Identity, Rc<Inode>>,
+    /// The identity of the original of each copy.
+    pub originals: Originals,
+}
+
+impl<'a> Copier<'a> {
+    /// A copier for files below `from`. A symbolic link into `from` gets the same target in `to`.
+    pub fn new(from: &'a Path, to: &'a Path) -> Copier<'a> {
+        Copier {
+            from,
+            to,
+            paths: BTreeMap::new(),
+            handles: BTreeMap::new(),
+            originals: BTreeMap::new(),
+        }
+    }
+
+    /// Creates a copy of `file` at `path`. The copy of a directory is empty, and has the default
+    /// permissions.
+    fn create(&self, file: &Inode, path: &Path) -> io::Result<()> {
+        let metadata = file.metadata()?;
+        if metadata.is_dir() {
+            fs::create_dir_all(path)?;
+        } else if metadata.is_symlink() {
+            let target = file.link_target()?;
+            let moved = target.strip_prefix(self.from).map(|rest| self.to.join(rest));
+            return symlink(moved.unwrap_or(target), path);
+        } else if metadata.is_file() {
+            contents::copy(&file.open(false)?, &File::create_new(path)?)?;
+        } else {
+            mknod(path, SFlag::from_bits_truncate(metadata.mode()), Mode::empty(), 0)?;
+        }
+        // Only root may give a file away.
+        let _ = lchown(path, Some(metadata.uid()), Some(metadata.gid()));
+        if metadata.is_dir() { Ok(()) } else { fs::set_permissions(path, metadata.permissions()) }
+    }
+
+    /// Copies the entry `from` with all that is below it to `to`, except for the paths `omitted`.
+    pub fn copy_tree(&mut self, from: &Path, to: &Path, omitted: &[PathBuf]) -> io::Result<()> {
+        let file = Inode::of_entry(from)?;
+        if let Some(other_name) = self.paths.get(&file.identity) {
+            return fs::hard_link(other_name, to);
+        }
+        self.create(&file, to)?;
+        self.paths.insert(file.identity, to.into());
+        let metadata = file.metadata()?;
+        if file.is_directory {
+            for entry in fs::read_dir(from)? {
+                let entry = entry?;
+                if !omitted.contains(&entry.path()) {
+                    self.copy_tree(&entry.path(), &to.join(entry.file_name()), omitted)?;
+                }
+            }
+            fs::set_permissions(to, metadata.permissions())?;
+        }
+        if metadata.is_dir() || metadata.is_file() {
+            File::open(to)?.set_modified(metadata.modified()?)?;
+        }
+        self.originals.insert(Identity::of(&to.symlink_metadata()?), file.identity);
+        Ok(())
+    }
+
+    /// The copy of `file`. If the copied trees lack that file, it is copied now, without a name.
+    pub fn copy_of(&mut self, file: &Inode) -> io::Result<Rc<Inode>> {
+        if let Some(copy) = self.handles.get(&file.identity) {
+            return Ok(Rc::clone(copy));
+        }
+        let copy = Rc::new(match self.paths.get(&file.identity) {
+            Some(path) => Inode::of_entry(path)?,
+            None => {
+                let path = self.to.join(UNNAMED);
+                self.create(file, &path)?;
+                let copy = Inode::of_entry(&path)?;
+                if file.is_directory { fs::remove_dir(path) } else { fs::remove_file(path) }?;
+                copy
+            }
+        });
+        self.handles.insert(file.identity, Rc::clone(&copy));
+        self.originals.insert(copy.identity, file.identity);
+        Ok(copy)
+    }
+
+    /// `operation`, as if it had been made on the copies of its files.
+    pub fn on_copies(&mut self, operation: &DirectoryOperation) -> io::Result<DirectoryOperation> {
+        let mut place = |place: &Place| {
+            let directory = self.copy_of(&place.directory)?;
+            io::Result::Ok(Place { directory, name: place.name.clone() })
+        };
+        let from = operation.from.as_ref().map(&mut place).transpose()?;
+        let to = operation.to.as_ref().map(place).transpose()?;
+        let displaced = operation.displaced.as_ref().map(|it| self.copy_of(it)).transpose()?;
+        let (file, is_exchange) = (self.copy_of(&operation.file)?, operation.is_exchange);
+        Ok(DirectoryOperation { file, from, to, displaced, is_exchange })
+    }
+}
+
+/// Copies the directory `from` to `to`, without the paths `omitted` below it. A symbolic link into
+/// `from` gets the same target in `to`.
+pub fn copy_directory(from: &Path, to: &Path, omitted: &[PathBuf]) -> io::Result<()> {
+    Copier::new(from, to).copy_tree(from, to, omitted)
+}
+
+/// A digest of the names, modes and contents of all files below `directory`. It is the same for a
+/// copy, but only within one process.
+pub fn digest_of_directory(directory: &Path) -> io::Result<u64> {
+    let (mut hasher, mut unvisited) = (DefaultHasher::new(), BTreeMap::new());
+    unvisited.insert(directory.to_owned(), directory.symlink_metadata()?);
+    while let Some((path, metadata)) = unvisited.pop_first() {
+        (path.strip_prefix(directory).ok(), metadata.mode()).hash(&mut hasher);
+        if metadata.is_dir() {
+            for entry in path.read_dir()? {
+                let entry = entry?;
+                unvisited.insert(entry.path(), entry.metadata()?);
+            }
+        } else if metadata.is_symlink() {
+            let target = path.read_link()?;
+            target.strip_prefix(directory).unwrap_or(&target).hash(&mut hasher);
+        } else if metadata.is_file() {
+            metadata.len().hash(&mut hasher);
+            for_each_block(&Inode::at(&path)?.open(false)?, 0..u64::MAX, |offset, block| {
+                (offset, block).hash(&mut hasher);
+                Ok(())
+            })?;
+        }
+    }
+    Ok(hasher.finish())
+}

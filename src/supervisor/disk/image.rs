@@ -1,0 +1,34 @@
+//! Images: what a power loss would leave of a disk, while its programs go on.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display};
+
+use super::outcome::CrashOutcome;
+use super::report::Origin;
+
+/// An operation that an image lacks, as a whole or in part.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LostOperation {
+    /// What has made the operation.
+    pub origin: Origin,
+    /// Whether a part of the operation has reached the disk.
+    pub is_torn: bool,
+}
+
+impl Display for LostOperation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.origin, if self.is_torn { " (torn)" } else { "" })
+    }
+}
+
+/// One outcome of a crash or of a power loss at the present moment of a disk.
+#[derive(Default)]
+pub struct Image {
+    /// The operations that are lost or torn, from the oldest on.
+    pub lost: Vec<LostOperation>,
+    /// A number that is equal only for images with the same contents, within one run and its
+    /// repetitions.
+    pub signature: u64,
+    /// The crash outcome of each operation that is not kept, by its serial number.
+    pub(super) outcomes: BTreeMap<u64, CrashOutcome>,
+}

@@ -1,0 +1,136 @@
+//! What a power loss makes of the log: in the disk's own directory, or in an image of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use std::path::Path;
+
+use super::{Log, Serial};
+use crate::disk::copy::Copier;
+use crate::disk::image::{Image, LostOperation};
+use crate::disk::outcome::{self, CrashOutcome, Shape};
+use crate::disk::report::{Origin, PowerLoss, Revived};
+use crate::disk::{contents, names};
+
+/// The unsynced operations that matter to a power loss, from the oldest on.
+#[derive(Default)]
+struct Unsynced<'a> {
+    serials: Vec<Serial>,
+    shapes: Vec<Shape>,
+    origins: Vec<&'a Origin>,
+}
+
+/// The crash outcome of each operation that is not kept, by its serial number.
+type Outcomes = BTreeMap<Serial, CrashOutcome>;
+
+impl Unsynced<'_> {
+    fn not_kept(&self, outcomes: Vec<CrashOutcome>) -> Outcomes {
+        let all = self.serials.iter().copied().zip(outcomes);
+        all.filter(|(_, outcome)| *outcome != CrashOutcome::Kept).collect()
+    }
+}
+
+impl Log {
+    fn unsynced(&self) -> Unsynced<'_> {
+        let moved = self.directory_operations.iter().flat_map(|entry| entry.operation.files());
+        let moved = BTreeSet::from_iter(moved.map(|file| file.identity));
+        let mut all = BTreeMap::new();
+        // A temporary file is gone in any case.
+        let files = self.files.iter().filter(|(id, it)| moved.contains(id) || it.inode.has_name());
+        for entry in files.flat_map(|(_, file)| &file.edits).filter(|entry| !entry.is_durable) {
+            let shape = match entry.origin {
+                Origin::Mapping(_) => Shape::Page,
+                _ => entry.operation.as_write().map_or(Shape::Atomic, Shape::Write),
+            };
+            all.insert(entry.serial, (shape, &entry.origin));
+        }
+        for entry in self.directory_operations.iter().filter(|entry| !entry.is_durable) {
+            all.insert(entry.serial, (Shape::Atomic, &entry.origin));
+        }
+        let mut unsynced = Unsynced::default();
+        for (serial, (shape, origin)) in all {
+            unsynced.serials.push(serial);
+            unsynced.shapes.push(shape);
+            unsynced.origins.push(origin);
+        }
+        unsynced
+    }
+
+    /// Draws a crash outcome for each unsynced operation from `seed`, and rewrites `directory` by
+    /// them. The log is empty afterwards.
+    pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<(PowerLoss, Revived)> {
+        let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
+        assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
+        let empty = Log { is_journaled: self.is_journaled, ..Log::default() };
+        let log = std::mem::replace(self, empty);
+        let unsynced = log.unsynced();
+        let outcomes = unsynced.not_kept(outcome::draw(seed, log.is_journaled, &unsynced.shapes));
+        let dropped = outcomes.values().filter(|it| **it == CrashOutcome::Dropped).count();
+        let (kept, torn) = (unsynced.serials.len() - outcomes.len(), outcomes.len() - dropped);
+        Ok((PowerLoss { kept, dropped, torn }, log.rewrite(directory, &outcomes, None)?))
+    }
+
+    /// The image of the power loss that `seed` draws.
+    pub fn image(&self, seed: u64) -> Image {
+        let unsynced = self.unsynced();
+        self.image_with(&unsynced, outcome::draw(seed, self.is_journaled, &unsynced.shapes))
+    }
+
+    /// The image of a crash, which keeps all operations.
+    pub fn crash_image(&self) -> Image {
+        self.image_with(&Unsynced::default(), Vec::new())
+    }
+
+    /// The images of the power losses that a search tries now. Some may be equal.
+    pub fn images_to_try(&self, seed: u64) -> Vec<Image> {
+        let unsynced = self.unsynced();
+        let all = outcome::to_try(seed, self.is_journaled, &unsynced.shapes).into_iter();
+        let images = all.map(|outcomes| self.image_with(&unsynced, outcomes));
+        images.filter(|image| !image.lost.is_empty()).collect()
+    }
+
+    fn image_with(&self, unsynced: &Unsynced<'_>, outcomes: Vec<CrashOutcome>) -> Image {
+        let all = unsynced.origins.iter().zip(&outcomes);
+        let lost = all.filter(|(_, it)| **it != CrashOutcome::Kept).map(|(origin, outcome)| {
+            LostOperation {
+                origin: Origin::clone(origin),
+                is_torn: *outcome != CrashOutcome::Dropped,
+            }
+        });
+        let (lost, outcomes) = (lost.collect(), unsynced.not_kept(outcomes));
+        // Without its last operations, the disk is as it was before them.
+        let is_dropped = |serial: &Serial| outcomes.get(serial) == Some(&CrashOutcome::Dropped);
+        let end = self.next - (0..self.next).rev().take_while(is_dropped).count() as Serial;
+        let mut hasher = DefaultHasher::new();
+        (end, Vec::from_iter(outcomes.range(..end))).hash(&mut hasher);
+        Image { lost, signature: hasher.finish(), outcomes }
+    }
+
+    /// Rewrites the files as if the logged operations had these `outcomes`. With a `copier`, it
+    /// rewrites only their copies. `directory` has those files, or their copies.
+    pub fn rewrite(
+        &self,
+        directory: &Path,
+        outcomes: &Outcomes,
+        mut copier: Option<&mut Copier<'_>>,
+    ) -> io::Result<Revived> {
+        let is_kept = |serial| !outcomes.contains_key(&serial);
+        for file in self.files.values().filter(|it| !it.edits.iter().all(|it| is_kept(it.serial))) {
+            let outcome = |serial| outcomes.get(&serial).unwrap_or(&CrashOutcome::Kept);
+            let edits = file.edits.iter().map(|entry| (&entry.operation, outcome(entry.serial)));
+            let copy = copier.as_mut().map(|copier| copier.copy_of(&file.inode)).transpose()?;
+            contents::rewrite(copy.as_ref().unwrap_or(&file.inode), &Vec::from_iter(edits))?;
+        }
+        let entries = &self.directory_operations;
+        if entries.iter().all(|entry| is_kept(entry.serial)) {
+            return Ok(Revived::new());
+        }
+        let copies =
+            copier.map(|it| entries.iter().map(|one| it.on_copies(&one.operation)).collect());
+        let copies: Option<Vec<_>> = copies.map_or(Ok(None), |it: io::Result<_>| it.map(Some))?;
+        let operations = entries.iter().enumerate().map(|(index, entry)| {
+            (copies.as_ref().map_or(&entry.operation, |all| &all[index]), is_kept(entry.serial))
+        });
+        names::rewrite(directory, &Vec::from_iter(operations))
+    }
+}

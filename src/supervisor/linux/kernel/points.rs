@@ -1,0 +1,155 @@
+//! Finds the points among system calls, and carries out what their observer decides.
+#![allow(non_upper_case_globals, reason = "libc names system calls so")]
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::libc::*;
+use nix::sys::stat::fstat;
+use rand_chacha::rand_core::Rng;
+
+use super::Kernel;
+use super::descriptors::File;
+use super::disk::{DiskCall, synced_mapping, written_file};
+use super::path_requests::{Named, Request, followed, path, real_path, request};
+use super::thread::{Action, Syscall};
+use crate::disk::path_of;
+use crate::namespace::TMP;
+use crate::output::Stream;
+use crate::point::{CallKind, Decision, DiskError, Point};
+
+/// A function that gives the point at which a call is, if it is at one.
+type FindPoint<'a> = &'a dyn Fn(&Kernel, &Syscall) -> Option<Point>;
+
+impl Kernel {
+    /// Whether a write to the standard output is a point. A program without a network sends so.
+    pub(super) fn observes_stdout(&self) -> bool {
+        self.devices.observer.is_some() && self.sockets.is_none()
+    }
+
+    /// The path under which a point names the real path `real`; `None` unless that is on the
+    /// program's disk.
+    fn path_on_disk(&self, real: &Path) -> Option<String> {
+        let shown = match real.strip_prefix(&self.directory) {
+            Ok(inside) if inside.as_os_str().is_empty() => ".".into(),
+            Ok(inside) => inside.to_owned(),
+            Err(_) => {
+                let own = real.strip_prefix(&self.private_files()?.directory).ok()?;
+                Some(Path::new("/").join(own)).filter(|shown| shown.starts_with(TMP))?
+            }
+        };
+        Some(shown.to_string_lossy().into_owned())
+    }
+
+    fn point_at(&self, kind: CallKind, real: &Path) -> Option<Point> {
+        Some(Point { kind, path: Some(self.path_on_disk(real)?), to: None })
+    }
+
+    /// The point of a call of this `kind` on `file`. A file without a name has none, because no
+    /// restart finds it.
+    fn point_on(&self, kind: CallKind, file: &File) -> Option<Point> {
+        let has_name = fstat(&file.fd).is_ok_and(|status| status.st_nlink > 0);
+        self.point_at(kind, &fs::read_link(path_of(&file.fd)).ok().filter(|_| has_name)?)
+    }
+
+    /// The point of a `call` that sends, or that splices into a file.
+    pub(super) fn point_of_transfer(&self, call: &Syscall) -> Option<Point> {
+        let index = match call.number() {
+            _ if call.deadline.is_some() => return None,
+            SYS_write | SYS_writev | SYS_sendto | SYS_sendmsg | SYS_sendfile => 0,
+            SYS_splice => 2,
+            _ => return None,
+        };
+        let descriptors = &self.processes[&call.process].descriptors;
+        let file = descriptors.get(call.arguments()[index] as i32).ok()?;
+        if file.kind() == S_IFREG && matches!(call.number(), SYS_sendfile | SYS_splice) {
+            return self.point_on(CallKind::Write, &file);
+        }
+        let is_send = match &self.sockets {
+            Some(sockets) => file.kind() == S_IFSOCK && sockets.handle(&file).is_some(),
+            None => self.streams.find(&file) == Some(Stream::Stdout),
+        };
+        is_send.then_some(Point { kind: CallKind::Send, path: None, to: None })
+    }
+
+    /// The point of a `call` of this `kind`, whose paths are translated already.
+    pub(super) fn point_of_disk_call(&self, call: &Syscall, kind: DiskCall) -> Option<Point> {
+        // A sync changes nothing before its wait ends, and other threads may promise more by then.
+        let ends_sync = call.deadline.is_some() || self.devices.disk.is_none();
+        let written = || written_file(call, &self.processes[&call.process].descriptors);
+        match (kind, call.number()) {
+            (DiskCall::ByPath, _) => self.point_of_request(call),
+            (DiskCall::Write, _) if call.deadline.is_some() => {
+                self.point_on(CallKind::Sync, &*written()?)
+            }
+            (DiskCall::Write, SYS_ftruncate) => self.point_on(CallKind::Truncate, &*written()?),
+            (DiskCall::Write, SYS_fallocate) => self.point_on(CallKind::Allocate, &*written()?),
+            (DiskCall::Write, _) => self.point_on(CallKind::Write, &*written()?),
+            (DiskCall::Sync, SYS_sync | SYS_syncfs) if ends_sync => {
+                Some(Point { kind: CallKind::Sync, path: None, to: None })
+            }
+            (DiskCall::Sync, SYS_msync) if ends_sync => {
+                self.point_at(CallKind::Sync, &synced_mapping(call)?.file)
+            }
+            (DiskCall::Sync, _) if ends_sync => {
+                self.point_on(CallKind::Sync, &*self.file(call).ok()?)
+            }
+            _ => None,
+        }
+    }
+
+    /// The point of a `call` that changes a file by its path. A call that would change nothing has
+    /// none.
+    fn point_of_request(&self, call: &Syscall) -> Option<Point> {
+        let entry = |named: Named| real_path(&path(call, named).ok()?);
+        let file = |named: Named| followed(call, path(call, named).ok()?).canonicalize().ok();
+        let exists = |real: &_| fs::symlink_metadata(real).is_ok();
+        let (kind, real) = match request(call).ok()?? {
+            Request::Open(named, flags) => match file(named) {
+                Some(real) if flags & (O_TRUNC | O_EXCL) == O_TRUNC => {
+                    let has_contents = real.metadata().is_ok_and(|it| it.is_file() && it.len() > 0);
+                    (CallKind::Truncate, has_contents.then_some(real)?)
+                }
+                None if flags & O_CREAT != 0 => (CallKind::Create, entry(named)?),
+                _ => return None,
+            },
+            Request::Truncate(named, _) => (CallKind::Truncate, file(named)?),
+            Request::Create(named) => (CallKind::Create, entry(named).filter(|it| !exists(it))?),
+            Request::Remove(named) => (CallKind::Remove, entry(named).filter(exists)?),
+            Request::Rename(_, to, RENAME_NOREPLACE) if exists(&entry(to)?) => return None,
+            Request::Rename(from, to, _) => {
+                let point = self.point_at(CallKind::Rename, &entry(from).filter(exists)?)?;
+                return Some(Point { to: Some(self.path_on_disk(&entry(to)?)?), ..point });
+            }
+        };
+        self.point_at(kind, &real)
+    }
+
+    /// Asks the observer about `call`, if `find` says that it is at a point. `None` leaves the call
+    /// to its usual handler.
+    pub(super) fn observe(
+        &mut self,
+        call: &Syscall,
+        find: FindPoint<'_>,
+    ) -> Result<Option<Action>> {
+        let Some(observer) = self.devices.observer.clone().filter(|_| !call.is_resumed) else {
+            return Ok(None);
+        };
+        let point = find(self, call).map(Arc::new);
+        self.devices.disk.iter().for_each(|disk| disk.recorder().note_point(point.clone()));
+        let Some(point) = point else { return Ok(None) };
+        match observer.decide(&point) {
+            Decision::Proceed => Ok(None),
+            Decision::Stop => Ok(Some(Action::Stop(Point::clone(&point)))),
+            Decision::Fail(error) => {
+                if let Some(disk) = self.devices.disk.as_ref().filter(|_| call.deadline.is_some()) {
+                    disk.recorder().fail_sync(call.tracee.0.as_raw(), self.schedule.next_u64());
+                }
+                Err(if error == DiskError::Eio { Errno::EIO } else { Errno::ENOSPC })
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Points: the system calls that change a file, sync or send, before which a fault can strike.
+//!
+//! This is the interface for `seedbed-programs`, and it is not stable.
+
+use std::fmt::{self, Display};
+
+use serde::{Deserialize, Serialize};
+
+/// What the system call at a point does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CallKind {
+    /// The call creates a file, a directory or a link.
+    Create,
+    /// The call writes to a file.
+    Write,
+    /// The call sets the length of a file.
+    Truncate,
+    /// The call is `fallocate`.
+    Allocate,
+    /// The call renames a file or a directory.
+    Rename,
+    /// The call removes a file or a directory.
+    Remove,
+    /// The call makes changes durable. Its point is at the end of its wait for the disk.
+    Sync,
+    /// The call writes to an Internet socket, or to the standard output of a program that has no
+    /// network.
+    Send,
+}
+
+impl CallKind {
+    /// All kinds of call.
+    pub const ALL: [CallKind; 8] = [
+        CallKind::Create,
+        CallKind::Write,
+        CallKind::Truncate,
+        CallKind::Allocate,
+        CallKind::Rename,
+        CallKind::Remove,
+        CallKind::Sync,
+        CallKind::Send,
+    ];
+
+    /// The verb by which listings name the kind.
+    pub fn verb(self) -> &'static str {
+        match self {
+            CallKind::Create => "create",
+            CallKind::Write => "write",
+            CallKind::Truncate => "truncate",
+            CallKind::Allocate => "allocate",
+            CallKind::Rename => "rename",
+            CallKind::Remove => "remove",
+            CallKind::Sync => "sync",
+            CallKind::Send => "send",
+        }
+    }
+}
+
+/// A system call that is about to change a file on the program's disk, to sync, or to send.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Point {
+    /// What the call does.
+    pub kind: CallKind,
+    /// The path of the file, from the program's first working directory or else absolute. A send
+    /// has none, and nor has a sync of the whole disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// The new path of a rename.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+}
+
+/// The call in words, such as `rename log.tmp to log`.
+impl Display for Point {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.kind.verb())?;
+        self.path.iter().try_for_each(|path| write!(f, " {path}"))?;
+        self.to.iter().try_for_each(|path| write!(f, " to {path}"))
+    }
+}
+
+/// The error with which a disk fails a write or a sync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DiskError {
+    /// An error of input or output.
+    Eio,
+    /// The disk is full.
+    Enospc,
+}
+
+impl Display for DiskError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if *self == DiskError::Eio { "EIO" } else { "ENOSPC" })
+    }
+}
+
+/// What happens at a point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// The call is made.
+    Proceed,
+    /// The step ends before the call. A further step would begin with that call.
+    Stop,
+    /// The call fails. A write then changes nothing. After a sync, the pages that it was to write
+    /// count as clean, although some or all of them have not reached the disk.
+    Fail(DiskError),
+}
+
+/// The part of a simulation that decides what happens at the points of one program.
+pub trait Observer {
+    /// Decides what happens at `point`, which the program has reached.
+    fn decide(&self, point: &Point) -> Decision;
+}

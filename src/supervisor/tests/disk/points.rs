@@ -1,0 +1,47 @@
+//! Which system calls are points, and what a step does that ends at one.
+
+use seedbed_supervisor::disk::Disk;
+
+use super::interpreter::with_machine;
+
+#[test]
+fn each_call_that_changes_or_syncs_a_file_is_one_point() {
+    let cases = [
+        ("write f a; writev f a b; pwrite f 1 a; copy f f 3", "write f; write f; write f; write f"),
+        ("create g; create g; creat f; truncate f 1", "create g; truncate f; truncate f"),
+        ("ftruncate f 1; fallocate f 0 0 9", "truncate f; allocate f"),
+        ("mkdir e; link f e/g; symlink f l; mkfifo p", "create e; create e/g; create l; create p"),
+        ("cd d; rename ../f g; unlink g; cd ..; rmdir d", "rename f to d/g; remove d/g; remove d"),
+        ("fsync f; fdatasync d; fsync .; msync f; sync", "sync f; sync d; sync .; sync f; sync"),
+        ("write-dsync f a; tmpfile a g", "write f; sync f; create g"),
+        ("sync_file_range f; create ../outside; create /dev/null; memfd; map f", ""),
+    ];
+    with_machine(Disk::new, |machine| {
+        for stops in [false, true] {
+            machine.points.stops.set(stops);
+            for (script, expected) in cases {
+                machine.reset(&[("f", b"old"), ("d/", b"")]);
+                machine.run(script);
+                assert_eq!(machine.points.seen.take().join("; "), expected, "{script}");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_step_ends_before_its_call_and_an_image_names_what_it_lacks() {
+    with_machine(Disk::new, |machine| {
+        machine.reset(&[("f", b"old")]);
+        machine.run("create g");
+        machine.points.stops.set(true);
+        let output = machine.begin("rename g f");
+        assert_eq!(output.point.unwrap().to_string(), "rename g to f");
+        assert_eq!(machine.listing_of(&machine.disk.crash_image()), "f=old g=");
+        let image = machine.disk.images_to_try(0).remove(0);
+        assert_eq!(Vec::from_iter(image.lost.iter().map(ToString::to_string)), ["create g"]);
+        assert_eq!(
+            (machine.listing_of(&image), machine.listing()),
+            ("f=old".into(), "f=old g=".into())
+        );
+    });
+}
