@@ -1,6 +1,5 @@
 //! The builder of a cluster.
 
-use std::cell::Cell;
 use std::marker::PhantomData;
 use std::ops::Range;
 use std::process::{ExitCode, Termination};
@@ -15,11 +14,6 @@ use crate::node::{self, Node};
 #[cfg(feature = "tokio")]
 use crate::node::{Flavor, block_on};
 use crate::report::Report;
-
-thread_local! {
-    /// The number of clusters that the test on this thread has simulated.
-    static SIMULATED: Cell<u32> = const { Cell::new(0) };
-}
 
 /// Servers and their clients, with the faults that hit them. `O` is what the clients get from the
 /// seed.
@@ -177,9 +171,9 @@ impl<O: Object> Cluster<O> {
 
 /// The load and the faults.
 impl<O: Object> Cluster<O> {
-    /// Sets the kinds of fault. Each kind comes and goes about once in two seconds.
+    /// Adds kinds of fault. Each kind comes and goes about once in two seconds.
     pub fn faults(self, faults: impl IntoIterator<Item = Fault>) -> Self {
-        self.with(|it| it.settings.nemesis = faults.into_iter().map(Fault::nemesis).collect())
+        self.with(|it| it.settings.nemesis.extend(faults.into_iter().map(Fault::nemesis)))
     }
 
     /// Sets the mean duration of a fault, and the mean time between two of one kind. The default is
@@ -198,6 +192,13 @@ impl<O: Object> Cluster<O> {
     /// Spares the server `name` all faults but those of the network.
     pub fn spare(self, name: impl Into<String>) -> Self {
         self.with(|it| it.spared.push(name.into()))
+    }
+
+    /// Aims no fault at this crash point, so that a known bug does not fail the test. `point` is
+    /// `first-boot`, `recovery`, `all`, or a point as a listing has it, such as
+    /// `write log.4, after remove log.2`.
+    pub fn spare_point(self, point: impl Into<String>) -> Self {
+        self.with(|it| it.spared_points.push(point.into()))
     }
 
     /// Lets a power loss undo all that POSIX allows. By default, it undoes only the latest
@@ -288,7 +289,7 @@ impl<O: Object> Cluster<O> {
     /// supervisor.
     #[track_caller]
     pub fn simulate(self, seeds: Range<u64>) -> Report {
-        let position = SIMULATED.replace(SIMULATED.get() + 1);
+        let position = node::next_position();
         match node::identity() {
             Some((name, own)) if own == position => self.definition.run_node(&name),
             Some(_) => Report::skipped(),

@@ -19,8 +19,6 @@ use crate::node::{self, Main, Node};
 /// threads without a latency, and across its own requests with one.
 const LATENCIES: [u16; 4] = [0, 0, 1, 10];
 
-/// The variables of the test that each node gets.
-const INHERITED: [&str; 2] = ["CARGO_MANIFEST_DIR", "LD_LIBRARY_PATH"];
 /// The further variables of the test that each node gets in a replay. A line in a log shifts a run,
 /// so the runs of seeds must not depend on them.
 const INHERITED_IN_REPLAY: [&str; 2] = ["RUST_BACKTRACE", "RUST_LOG"];
@@ -53,6 +51,8 @@ pub(crate) struct Definition {
     pub environment: BTreeMap<String, String>,
     /// The servers that never pause, crash or lose power.
     pub spared: Vec<String>,
+    /// The crash points at which no fault strikes, as the key `spared-points` names them.
+    pub spared_points: Vec<String>,
     pub required_assertions: Vec<String>,
     /// Whether a server may catch a panic, and go on.
     pub may_catch_panics: bool,
@@ -76,6 +76,7 @@ impl Definition {
             limits: Limits::default(),
             environment: BTreeMap::new(),
             spared: Vec::new(),
+            spared_points: Vec::new(),
             required_assertions: Vec::new(),
             may_catch_panics: false,
             restarts_after_exit: false,
@@ -132,17 +133,9 @@ impl Definition {
         match &group.program {
             Program::Command(line) => _ = set("command", line.as_str().into()),
             Program::Closure(_) => {
-                let unknown = |error| format!("the test program is not found: {error}");
-                let program = env::current_exe().map_err(unknown)?;
-                let program = program.to_str().ok_or("the path of the test program is no UTF-8")?;
-                let options = ["--exact", "--include-ignored", "--nocapture", "--test-threads=1"];
-                let words = [program, &origin.name].into_iter().chain(options).map(literal);
-                let variables = BTreeMap::from([
-                    (node::NAME_VARIABLE, "{name}".to_owned()),
-                    (node::POSITION_VARIABLE, origin.position.to_string()),
-                ]);
-                set("command", Vec::from_iter(words).into());
-                set("environment", variables.into());
+                let words = node::command(origin)?;
+                set("command", Vec::from_iter(words.iter().map(|word| literal(word))).into());
+                set("environment", node::variables(origin, "{name}").into());
                 set("closure", true.into());
             }
         }
@@ -155,11 +148,14 @@ impl Definition {
         if !self.required_assertions.is_empty() {
             file.insert("required-assertions".into(), self.required_assertions.clone().into());
         }
-        let faults =
-            [("faulty-links", vec!["*".to_owned()]), ("spared-nodes", self.spared.clone())];
+        let faults = [
+            ("faulty-links", vec!["*".to_owned()]),
+            ("spared-nodes", self.spared.clone()),
+            ("spared-points", self.spared_points.clone()),
+        ];
         file.insert("faults".into(), BTreeMap::from(faults).into());
         let inherited = |name: &&str| Some((name.to_string(), env::var(name).ok()?));
-        let mut variables = BTreeMap::from_iter(INHERITED.iter().filter_map(inherited));
+        let mut variables = node::inherited_variables();
         variables.extend(self.environment.clone());
         variables.extend(INHERITED_IN_REPLAY.iter().filter(|_| is_replay).filter_map(inherited));
         variables.values_mut().for_each(|value| *value = literal(value));

@@ -9,7 +9,7 @@ use seedbed_programs::servers::Trace;
 use seedbed_support::progress::Progress;
 
 use crate::regressions;
-use crate::simulation::{CORE_VARIABLE, Finding, Simulation, Source};
+use crate::simulation::{CORE_VARIABLE, Finding, Simulation, Source, jobs};
 
 /// The steps that all runs of shrinking may take together, which are about a hundred runs.
 const SHRINKING_STEPS: u64 = 300_000;
@@ -46,8 +46,7 @@ fn keep(
     shrunk: &Trace,
     original: Option<&Trace>,
 ) -> Result<Vec<String>, String> {
-    let share =
-        |trace: &Trace| simulation.test.share(&simulation.commands, &trace.plan, simulation.jobs());
+    let share = |trace: &Trace| simulation.test.share(&simulation.commands, &trace.plan, jobs());
     let mut best = (shrunk, share(shrunk)?);
     if let Some(original) = original.filter(|_| 2 * best.1.failures < best.1.schedules) {
         best =
@@ -90,11 +89,7 @@ pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
             "`{}` fails, and its run is being shrunk",
             simulation.origin.name
         ));
-        let budget = Budget {
-            steps: SHRINKING_STEPS,
-            jobs: simulation.jobs(),
-            progress: &Progress::hidden(),
-        };
+        let budget = Budget { steps: SHRINKING_STEPS, jobs: jobs(), progress: &Progress::hidden() };
         notes.push(match shrink(&simulation.test, &simulation.commands, &mut trace, budget) {
             Ok(shrinking) => shrinking.to_string(),
             Err(why) => format!("the run is not shrunk, because {why}"),

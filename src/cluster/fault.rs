@@ -15,9 +15,13 @@ pub enum Fault {
     /// A server's process does not run. Its machine still accepts connections and data.
     Pause,
     /// A server's process is killed, and later starts again. All that it has written survives.
+    /// Some crashes and power losses strike right before a system call, also in the first boot.
     Crash,
     /// A server's machine goes silent, and loses some of what was not synced.
     PowerLoss,
+    /// A write or a sync of a server fails, once or for a while. The server may then refuse, exit
+    /// or panic, but must not acknowledge what it loses. The fault ends with a crash and a restart.
+    DiskError,
     /// The wall clocks of the servers are off by up to a second.
     ClockSkew,
     /// The wall clock of a server jumps, and later jumps back.
@@ -33,6 +37,7 @@ impl Fault {
             Fault::Pause => Nemesis::Pause,
             Fault::Crash => Nemesis::Crash,
             Fault::PowerLoss => Nemesis::PowerLoss,
+            Fault::DiskError => Nemesis::DiskError,
             Fault::ClockSkew => Nemesis::ClockSkew,
             Fault::ClockJump => Nemesis::ClockJump,
         }

@@ -34,6 +34,8 @@
 //!     .assert_holds();
 //! ```
 //!
+//! A [`CrashTest`] needs no cluster: it crashes one closure at each of its system calls.
+//!
 //! # A run
 //!
 //! 1. The servers start. When all listen at their ports, the clients start.
@@ -58,7 +60,8 @@
 //!
 //! A test is *vacuous*, and fails, if no step is ok, if one of its kinds of fault never hits
 //! anything before a step that is ok, if its clients all return before the recovery from its
-//! faults, or if a [required](Cluster::require) assertion never holds.
+//! faults, if no server answers a client after its last start, or if a
+//! [required](Cluster::require) assertion never holds.
 //!
 //! Panics are seen through a panic hook. A service may set its own, but it must then call or drop
 //! the one that it takes. Of an outside command, only the exit is seen.
@@ -97,8 +100,10 @@
 //! says why. To skip it there, give it the attribute
 //! `#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore)]`.
 
+mod case;
 mod client;
 mod cluster;
+mod crash;
 mod definition;
 mod failure;
 mod fault;
@@ -114,6 +119,7 @@ mod simulation;
 pub use client::Client;
 pub use client::{BlockingClient, Object, Steps};
 pub use cluster::Cluster;
+pub use crash::{CrashTest, Promises};
 pub use fault::{Fault, Target};
 pub use node::Node;
 pub use reply::{Reply, Step};

@@ -1,5 +1,7 @@
 //! The test program as a node: it runs one closure, and reports to the simulation.
 
+use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -8,13 +10,14 @@ use std::process::{self, ExitCode};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{env, io, thread};
 
+use seedbed_programs::servers::Origin;
 use seedbed_programs::servers::closures::{Location, Panic, Report};
 use serde::Serialize;
 
 /// The variable that makes the test program a node, with the node's name.
-pub(crate) const NAME_VARIABLE: &str = "SEEDBED_NODE";
+const NAME_VARIABLE: &str = "SEEDBED_NODE";
 /// The variable with the number of clusters that the node's test simulates before the node's own.
-pub(crate) const POSITION_VARIABLE: &str = "SEEDBED_CLUSTER";
+const POSITION_VARIABLE: &str = "SEEDBED_CLUSTER";
 
 /// The size of the stack on which a closure runs, which is that of a main thread.
 const STACK_SIZE: usize = 8 << 20;
@@ -59,6 +62,36 @@ impl Node {
     pub fn listen_address(&self) -> SocketAddr {
         (Ipv4Addr::UNSPECIFIED, self.port).into()
     }
+}
+
+/// Counts a further cluster or crash test of the running test, and returns the number of earlier
+/// ones.
+pub(crate) fn next_position() -> u32 {
+    thread_local! {
+        static BEGUN: Cell<u32> = const { Cell::new(0) };
+    }
+    BEGUN.replace(BEGUN.get() + 1)
+}
+
+/// The command line that runs the test at `origin` again.
+pub(crate) fn command(origin: &Origin) -> Result<Vec<String>, String> {
+    let unknown = |error| format!("the test program is not found: {error}");
+    let program = env::current_exe().map_err(unknown)?;
+    let program = program.to_str().ok_or("the path of the test program is no UTF-8")?;
+    let options = ["--exact", "--include-ignored", "--nocapture", "--test-threads=1"];
+    Ok([program, &origin.name].into_iter().chain(options).map(str::to_owned).collect())
+}
+
+/// The variables that make the test at `origin` the node `name`.
+pub(crate) fn variables(origin: &Origin, name: &str) -> BTreeMap<String, String> {
+    let all = [(NAME_VARIABLE, name.to_owned()), (POSITION_VARIABLE, origin.position.to_string())];
+    all.map(|(variable, value)| (variable.to_owned(), value)).into()
+}
+
+/// The variables of the test that each node gets.
+pub(crate) fn inherited_variables() -> BTreeMap<String, String> {
+    let inherited = |name: &str| Some((name.to_owned(), env::var(name).ok()?));
+    ["CARGO_MANIFEST_DIR", "LD_LIBRARY_PATH"].into_iter().filter_map(inherited).collect()
 }
 
 /// The name of the node that this process is, and the position of its cluster in the test; `None`

@@ -99,9 +99,18 @@ fn is_gone(package: &Package, stored: &Origin, own: &Origin) -> bool {
     }
 }
 
+/// The regression traces that concern a cluster.
+#[derive(Default)]
+pub(crate) struct Files {
+    /// The traces of the cluster itself.
+    pub own: Vec<PathBuf>,
+    /// The traces of the other clusters of its test, and of other tests with the same name.
+    pub related: Vec<PathBuf>,
+}
+
 /// The regression traces of the cluster at `own`. Warns of those that no test replays.
-pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Vec<PathBuf>, String> {
-    let (mut files, mut unreached) = (Vec::new(), Vec::new());
+pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Files, String> {
+    let (mut files, mut unreached) = (Files::default(), Vec::new());
     let folders = package.corpora(&default_corpus());
     for path in folders.iter().flat_map(|folder| files_below(folder, DEPTH_MAX)) {
         let damaged = |wrong: &str| {
@@ -117,10 +126,21 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Vec<PathBuf>, 
         let header: Header = Test::FORMAT.parse(&text).map_err(|wrong| damaged(&wrong))?;
         match header.test {
             Some(origin) if is_in_test(&origin, own) && origin.position == own.position => {
-                files.push(path);
+                files.own.push(path);
             }
-            Some(origin) if is_in_test(&origin, own) && origin.position > own.position => {
-                unreached.push(path);
+            Some(origin) if origin.name == own.name => {
+                if is_in_test(&origin, own) && origin.position > own.position {
+                    unreached.push(path.clone());
+                } else if is_gone(package, &origin, own) {
+                    warn(&format!(
+                        "{} names a test that has moved. To assign it, run: SEEDBED_KEEP={} cargo \
+                         test {}",
+                        path.display(),
+                        quoted_path(&path),
+                        own.name
+                    ));
+                }
+                files.related.push(path);
             }
             Some(origin) if is_gone(package, &origin, own) => warn(&format!(
                 "{} is not replayed, because `{}` has no test `{}`. To assign it, run: \
@@ -141,10 +161,12 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Vec<PathBuf>, 
 /// Refuses the trace `saved`, from the file `path`, if `test` can't execute its plan.
 pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result<(), String> {
     let names = |test: &Test| Vec::from_iter(test.cluster.nodes.iter().map(|it| it.name.clone()));
-    let mut kinds = saved.trace.plan.faults.iter().map(|planned| planned.fault.kind());
+    let mut kinds = saved.trace.plan.kinds_of_faults();
     let (new, old) = (&test.cluster, &saved.test.cluster);
     let of_nodes = saved.trace.plan.faults.iter().filter(|planned| planned.fault.links().is_none());
-    let mut hit = of_nodes.flat_map(|planned| planned.fault.nodes());
+    let aimed = saved.trace.plan.aims.faults.iter();
+    let aimed = aimed.flat_map(|fault| fault.others.iter().copied().chain([fault.node]));
+    let mut hit = of_nodes.flat_map(|planned| planned.fault.nodes()).chain(aimed);
     let reason = if names(test) != names(&saved.test) || !test.is_valid(&saved.trace.plan) {
         format!("it needs the nodes {}", names(&saved.test).join(", "))
     } else if (&new.object, &new.operations) != (&old.object, &old.operations) {
@@ -157,7 +179,8 @@ pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result
         return Ok(());
     };
     Err(format!(
-        "{} does not fit the cluster: {reason}. Find its failure again, or delete it",
+        "{} does not fit the cluster: {reason}. If its cluster has moved within the test, \
+         change `position` in the file. Otherwise find its failure again, or delete it",
         path.display()
     ))
 }

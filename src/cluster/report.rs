@@ -1,47 +1,18 @@
 //! The result of a cluster, and the assertions on it.
 
 use std::ops::Range;
-use std::panic::Location;
-use std::time::Instant;
 
-use seedbed_libtest::junit::{self, TestCase};
-use seedbed_libtest::{annotation, package};
 use seedbed_programs::harness::show::{Selection, Show};
 use seedbed_programs::harness::verdict::Verdict;
 
+use crate::case::Case;
 use crate::definition::Definition;
 use crate::simulation::{self, Finding, Simulation, Source};
 use crate::{failure, regressions};
 
-/// The entry of a cluster in the JUnit file.
-struct Case {
-    id: u64,
-    name: String,
-    began: Instant,
-}
-
-impl Case {
-    fn begin(position: u32) -> Case {
-        let name = format!("cluster {} simulate", position + 1);
-        Case { id: junit::begin(&name), name, began: Instant::now() }
-    }
-
-    fn end(self, failure: Option<String>) {
-        let (name, seconds) = (self.name, self.began.elapsed().as_secs_f64());
-        junit::end(self.id, &TestCase { name, failure, seconds });
-    }
-
-    /// Ends the case as a failure with the message `text`, and fails the test.
-    #[track_caller]
-    fn fail(self, text: &str) -> ! {
-        self.end(Some(text.to_owned()));
-        annotation::announce(&package::test_name().unwrap_or_default(), text, Location::caller());
-        panic!("\n{text}\n")
-    }
-}
-
-/// What the runs of a cluster have shown. A test must assert something about it.
-#[must_use = "a test passes unless it asserts something about the report"]
+/// What the runs of a cluster have shown. If a test asserts nothing else about it, dropping it
+/// [asserts that it holds](Report::assert_holds).
+#[must_use = "a test should say what it expects of the report"]
 pub struct Report(Option<Box<(Case, Simulation, Finding)>>);
 
 impl Report {
@@ -53,13 +24,10 @@ impl Report {
     /// Runs a cluster that has `position` others before it in the running test.
     #[track_caller]
     pub(crate) fn of(definition: &Definition, position: u32, seeds: Range<u64>) -> Report {
-        let case = Case::begin(position);
+        let case = Case::begin(format!("cluster {} simulate", position + 1));
         match simulation::run(definition, position, seeds) {
             Ok((simulation, finding)) => Report(Some(Box::new((case, simulation, finding)))),
-            Err(reason) => case.fail(
-                &Vec::from_iter(reason.lines().map(|line| failure::text(line, &[], &[])))
-                    .join("\n"),
-            ),
+            Err(reason) => case.refuse(&reason),
         }
     }
 
@@ -69,8 +37,20 @@ impl Report {
     /// If the verdict is violated, vacuous or incomplete. The message has the shrunk run, its
     /// files, and the commands that replay and keep it.
     #[track_caller]
-    pub fn assert_holds(self) {
-        self.assert(&|finding| finding.verdict == Verdict::Holds, "");
+    pub fn assert_holds(mut self) {
+        self.assert_pass();
+    }
+
+    #[track_caller]
+    fn assert_pass(&mut self) {
+        let Some((case, simulation, finding)) = self.0.take().map(|parts| *parts) else { return };
+        let related = (finding.verdict == Verdict::Holds).then(|| simulation.replay_related());
+        let finding = match related.transpose() {
+            Ok(failure) => failure.flatten().unwrap_or(finding),
+            Err(reason) => case.refuse(&reason),
+        };
+        let report = Report(Some(Box::new((case, simulation, finding))));
+        report.assert(&|finding| finding.verdict == Verdict::Holds, "");
     }
 
     /// Asserts that a run violates the [property](crate#properties) with this name.
@@ -100,8 +80,10 @@ impl Report {
 
     /// Ends the test case. A failure's message begins with `expectation`.
     #[track_caller]
-    fn assert(self, is_expected: &dyn Fn(&Finding) -> bool, expectation: &str) {
-        let Some((case, mut simulation, finding)) = self.0.map(|parts| *parts) else { return };
+    fn assert(mut self, is_expected: &dyn Fn(&Finding) -> bool, expectation: &str) {
+        let Some((case, mut simulation, finding)) = self.0.take().map(|parts| *parts) else {
+            return;
+        };
         if !is_expected(&finding) {
             case.fail(&format!("{expectation}{}", failure::message(&mut simulation, finding)));
         }
@@ -113,6 +95,14 @@ impl Report {
                 regressions::warn(&failure::text(heading, notes, &listing));
             }
             _ => println!("{}", failure::text(heading, notes, &[])),
+        }
+    }
+}
+
+impl Drop for Report {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            self.assert_pass();
         }
     }
 }

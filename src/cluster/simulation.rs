@@ -22,7 +22,7 @@ use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
 use crate::definition::Definition;
-use crate::regressions::{self, warn};
+use crate::regressions::{self, Files, warn};
 
 /// The variable that asks a replay for the core file of a node.
 pub(crate) const CORE_VARIABLE: &str = "SEEDBED_CORE";
@@ -40,6 +40,8 @@ pub(crate) struct Simulation {
     pub origin: Origin,
     pub test: Test,
     pub commands: Commands,
+    /// The regression traces of other clusters in a test with this name.
+    related: Vec<PathBuf>,
 }
 
 impl Drop for Simulation {
@@ -81,7 +83,7 @@ pub(crate) struct Finding {
 }
 
 /// The running test, in which `position` clusters precede the one that asks.
-fn running_test(package: &Package, position: u32) -> Result<Origin, String> {
+pub(crate) fn running_test(package: &Package, position: u32) -> Result<Origin, String> {
     let name = package::test_name().filter(|_| !package::is_doctest());
     let name = name.filter(|name| listed_tests::contains(package, name) != Some(false)).ok_or(
         "a cluster must be simulated on the thread of a `#[test]`, because each node runs that \
@@ -119,7 +121,7 @@ fn requested_replay(
     if origin.is_none() {
         let (path, name) = (path.display(), &own.name);
         warn(&format!(
-            "SEEDBED_REPLAY: {path} is not replayed by `{name}`, which has not found it"
+            "SEEDBED_REPLAY: {path} is the trace of another test, so `{name}` runs its seeds"
         ));
     }
     Ok(origin.is_some_and(|origin| origin.position == own.position).then_some((path, saved)))
@@ -141,13 +143,15 @@ pub(crate) fn run(
     )?;
     let commands = test.find_programs()?;
     SIMULATIONS.fetch_add(1, Ordering::Relaxed);
-    let mut simulation = Simulation { package, origin, test, commands };
+    let mut simulation = Simulation { package, origin, test, commands, related: Vec::new() };
     if let Some((path, saved)) = replay {
         let finding = simulation.replay(path, &saved)?;
         return Ok((simulation, finding));
     }
     simulation.assign_requested()?;
-    let files = regressions::files_of(&simulation.package, &simulation.origin)?;
+    let Files { own: files, related } =
+        regressions::files_of(&simulation.package, &simulation.origin)?;
+    simulation.related = related;
     for path in &files {
         if let Some(finding) = simulation.replay_regression(path)? {
             return Ok((simulation, finding));
@@ -160,20 +164,20 @@ pub(crate) fn run(
     Ok((simulation, finding))
 }
 
-impl Simulation {
-    /// The number of runs at a time. The tests of this process share the cores, and under nextest
-    /// each core has a process of its own. No result depends on this number.
-    pub fn jobs(&self) -> usize {
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        let cores = if env::var_os("NEXTEST").is_some() { 1 } else { cores };
-        (cores / SIMULATIONS.load(Ordering::Relaxed).max(1)).max(1)
-    }
+/// The number of runs at a time. The tests of this process share the cores, and under nextest each
+/// core has a process of its own. No result depends on this number.
+pub(crate) fn jobs() -> usize {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    let cores = if env::var_os("NEXTEST").is_some() { 1 } else { cores };
+    (cores / SIMULATIONS.load(Ordering::Relaxed).max(1)).max(1)
+}
 
+impl Simulation {
     fn run_seeds(&self, own: Range<u64>) -> Result<Finding, String> {
         let (budget, requested) = (variables::budget(), variables::seeds());
         let is_one_seed = requested.as_ref().is_some_and(|seeds| seeds.end - seeds.start == 1);
         let seeds = requested.unwrap_or(if budget.is_some() { own.start..u64::MAX } else { own });
-        let options = campaign::Options { seeds, budget, repeat: None, jobs: self.jobs() };
+        let options = campaign::Options { seeds, budget, repeat: None, jobs: jobs() };
         let Report { campaign, mut notes, .. } =
             Report::of_seeds(&self.test, &self.commands, &options, &Progress::hidden())?;
         let summary = &campaign.summary;
@@ -184,6 +188,11 @@ impl Simulation {
             }
             _ => (summary.verdict(), summary.heading()),
         };
+        if verdict == Verdict::Holds {
+            // libtest hides the notes of a test that passes.
+            let name = &self.origin.name;
+            Test::warnings(summary).iter().for_each(|text| warn(&format!("in `{name}`, {text}")));
+        }
         if verdict.violation().is_none() {
             notes.extend(Test::statistics(summary));
         }
@@ -196,7 +205,7 @@ impl Simulation {
     fn search(&self, saved: &Saved<Test>, last: u32) -> Result<Trace, String> {
         let rank = |trace: &Trace| (has_failed(trace), self.has_evidence(trace));
         let mut shown: Option<Trace> = None;
-        let (what, how) = ((&self.commands, &saved.trace.plan), (0..last + 1, self.jobs()));
+        let (what, how) = ((&self.commands, &saved.trace.plan), (0..last + 1, jobs()));
         self.test.run_schedules(what, how, &mut |trace| {
             let goes_on = !has_failed(&trace);
             if Some(rank(&trace)) > shown.as_ref().map(rank) {
@@ -210,7 +219,8 @@ impl Simulation {
     /// Whether a replayed run could have shown its bug: a step has succeeded, and after faults a
     /// final one has. A plan without steps needs none.
     fn has_evidence(&self, Trace { plan, run, .. }: &Trace) -> bool {
-        let needs_final = !plan.faults.is_empty() && !self.test.cluster.may_stay_unavailable;
+        let has_faults = plan.kinds_of_faults().next().is_some();
+        let needs_final = has_faults && !self.test.cluster.may_stay_unavailable;
         let mut successes = run.calls.iter().filter(|call| call.has_succeeded());
         run.calls.is_empty() && !needs_final
             || successes.any(|call| call.is_final() || !needs_final)
@@ -236,6 +246,25 @@ impl Simulation {
         }
         let source = Source::Kept(path.to_owned());
         Ok(has_failed(&trace).then(|| self.finding(trace, Vec::new(), source)))
+    }
+
+    /// Replays the traces of other clusters that fit this one; `None` if none fails. An edit may
+    /// have moved their clusters here, and any run that violates a property shows a bug.
+    pub fn replay_related(&self) -> Result<Option<Finding>, String> {
+        for path in &self.related {
+            let Some(Ok(saved)) = Saved::<Test>::read(path) else { continue };
+            // A cluster that tolerates fewer faults at once need not survive those of another.
+            let has_same_targets =
+                saved.test.settings().nemesis_targets == self.test.settings().nemesis_targets;
+            if has_same_targets && regressions::check_fit(&self.test, &saved, path).is_ok() {
+                let trace =
+                    self.search(&saved, share_of(&saved).map_or(REPLAY_SCHEDULES, Share::needed))?;
+                if trace.property().is_some() {
+                    return Ok(Some(self.finding(trace, Vec::new(), Source::Kept(path.clone()))));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Replays the trace that `SEEDBED_REPLAY` names. If its violation is gone, that may be due to
@@ -281,7 +310,7 @@ impl Simulation {
             return Ok(());
         }
         regressions::check_fit(&self.test, &saved, &source)?;
-        let measure = || self.test.share(&self.commands, &saved.trace.plan, self.jobs());
+        let measure = || self.test.share(&self.commands, &saved.trace.plan, jobs());
         let share = share_of(&saved).map_or_else(measure, Ok)?;
         let path = match regressions::is_kept(&self.package, &source) {
             true => source,

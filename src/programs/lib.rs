@@ -11,17 +11,20 @@
 //! | `harness` | seeds, verdicts, shrinking, files and reports, for any kind of test | |
 //! | `servers` | real servers over virtual TCP, from a cluster file | `harness` |
 //! | `maelstrom` | programs that exchange messages over standard input and output | `harness` |
+//! | `crash` | one command, crashed at each of its system calls | `harness`, `servers` |
 //! | `cli` | the commands | all |
 //!
 //! The default feature `cli` adds `cli`, and `maelstrom`, whose pages need the package `seedbed`.
 //! Without it, this package depends on neither clap nor the engine, and only the feature `judge`
-//! adds the checkers of histories. `harness` and `servers` are public only for other packages of
-//! seedbed, and have no stable interface.
+//! adds the checkers of histories. `harness`, `servers` and `crash` are public only for other
+//! packages of seedbed, and have no stable interface.
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 
 #[cfg(feature = "cli")]
 mod cli;
+#[doc(hidden)]
+pub mod crash;
 #[doc(hidden)]
 pub mod harness;
 #[cfg(feature = "cli")]

@@ -14,7 +14,8 @@ use crate::service::{PORT, ask, count, serve, short};
 const TEST: &str = "from_cargo::counts_never_repeat";
 
 /// The variable that changes the service. `bug` leaves out its `fsync`, `edited` also shifts its
-/// timing, and `renamed` gives its cluster a further server.
+/// timing, `idle` has so few steps that some seeds miss that bug, and `renamed` gives its cluster a
+/// further server.
 const VARIANT: &str = "VARIANT";
 const BUG: (&str, &str) = (VARIANT, "bug");
 
@@ -35,7 +36,8 @@ fn counts_never_repeat() {
         env::var("RUST_LOG").into_iter().for_each(|level| eprintln!("logging at {level}"));
         count(syncs)
     };
-    short()
+    let cluster = if variant == "idle" { short().rate(1.0) } else { short() };
+    cluster
         .env(VARIANT, variant)
         .servers(names, PORT, async move |node| serve(node, handle).await)
         .clients(1, async |mut client| {
@@ -77,12 +79,16 @@ impl Package {
         )
     }
 
+    fn run_test(&self, variables: &[(&str, &str)]) -> (bool, String) {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args([TEST, "--exact", "--nocapture"]);
+        self.run(command, variables)
+    }
+
     /// Runs the test, which must pass or fail, and print `text`. Returns all that it prints.
     #[track_caller]
     fn expect(&self, variables: &[(&str, &str)], passes: bool, text: &str) -> String {
-        let mut command = Command::new(env::current_exe().unwrap());
-        command.args([TEST, "--exact", "--nocapture"]);
-        let (has_passed, output) = self.run(command, variables);
+        let (has_passed, output) = self.run_test(variables);
         assert!(has_passed == passes && output.contains(text), "`{text}` is expected in\n{output}");
         output
     }
@@ -147,6 +153,7 @@ fn a_replay_has_all_logs_and_the_variables_for_them() {
     package.expect(&[("SEEDBED_REPLAY", "missing.json")], false, "there is no file");
     package.expect(&[("SEEDBED_CORE", "s1")], false, "needs a trace");
     package.expect(&[replay, ("SEEDBED_CORE", "s2")], false, "there is no node `s2`");
+    package.expect(&[replay, ("SEEDBED_CORE", "c1@99")], false, "the run ends at");
     package.expect(&[replay, ("SEEDBED_CORE", "c1@0")], false, "c1 is not up at");
 }
 
@@ -171,6 +178,10 @@ fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {
 #[test]
 fn a_kept_failure_is_found_again_after_an_edit() {
     let package = Package::new();
+    // With a seed that misses the bug, only a regression trace can show it.
+    let misses = |seed: &String| package.run_test(&[(VARIANT, "idle"), ("SEEDBED_SEED", seed)]).0;
+    let seed = (0..20).map(|seed| seed.to_string()).find(misses).unwrap();
+    let unnoticed_bug = [(VARIANT, "idle"), ("SEEDBED_SEED", &seed)];
     let message = package.find_bug(&[("SEEDBED_KEEP", "1")]);
     let path = package.path(after(&message, "kept:"));
     let mut file: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
@@ -186,13 +197,18 @@ fn a_kept_failure_is_found_again_after_an_edit() {
         renamed["test"][part] = "old_name".into();
         fs::write(&path, format!("\u{feff}{renamed}\r\n")).unwrap();
         let orphaned = package.expect(&[], true, "To assign it, run");
-        assert!(orphaned.contains("old_name") && !orphaned.contains("replayed: 1"), "{orphaned}");
+        let is_named = orphaned.contains("old_name") || orphaned.contains("has moved");
+        assert!(is_named && !orphaned.contains("replayed: 1"), "{orphaned}");
+        if part != "name" {
+            package.expect(&unnoticed_bug, false, "in the regression trace");
+        }
     }
     package.expect(&[("SEEDBED_KEEP", path.to_str().unwrap())], true, "replayed: 1 regression");
 
     file["test"]["position"] = 1.into();
     fs::write(&path, file.to_string()).unwrap();
     package.expect(&[], true, "its test has ended before its cluster");
+    package.expect(&unnoticed_bug, false, "in the regression trace");
     fs::write(&path, &file.to_string()[..100]).unwrap();
     package.expect(&[], false, "restore it from version control");
 }

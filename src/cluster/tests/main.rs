@@ -1,5 +1,6 @@
 //! Tests of `seedbed-cluster`. The services on axum and the races are in `sim-tests/services`.
 
+mod crashes;
 mod from_cargo;
 mod histories;
 mod oracles;

@@ -162,7 +162,7 @@ fn the_error_of_a_client_is_a_violation() {
 fn a_client_may_be_a_command() {
     let with_end = |end: &str| {
         let script = format!(r#"while read step; do echo {{\"type\": \"ok\"}}; done; {end}"#);
-        echo().client_command(1, format!("sh -c '{script}'"))
+        short().client_command(1, format!("sh -c '{script}'"))
     };
     with_end("true").simulate(SEED).assert_holds();
     with_end("false").simulate(SEED).assert_violated("clients exit with 0");
@@ -200,7 +200,7 @@ fn a_test_whose_client_takes_no_step_is_vacuous() {
 #[test]
 #[should_panic = "no partition is tested"]
 fn a_test_whose_fault_hits_nothing_is_vacuous() {
-    let cluster = echo().blocking_clients(1, |client| client.for_each(|step| step.ok()));
+    let cluster = short().blocking_clients(2, |client| client.for_each(|step| step.ok()));
     cluster.faults([Fault::Partition]).simulate(0..2).assert_holds();
 }
 
@@ -235,4 +235,57 @@ fn a_cluster_on_another_thread_is_refused() {
     let thread = std::thread::spawn(|| drop(Cluster::blocking_single(|| ()).simulate(SEED)));
     let message: Box<String> = thread.join().unwrap_err().downcast().unwrap();
     assert!(message.contains("on the thread of a `#[test]`"), "{message}");
+}
+
+/// The supervisor makes further system calls for an `accept`, at an instruction that may have got a
+/// breakpoint while the thread was waiting.
+#[test]
+fn a_server_that_blocks_in_accept_can_be_preempted_there() {
+    use std::io::{Read, Write};
+
+    let cluster = short().blocking_servers(["s1"], PORT, |node| {
+        for stream in TcpListener::bind(node.listen_address()).unwrap().incoming() {
+            std::thread::spawn(move || stream.unwrap().write_all(b"x"));
+        }
+    });
+    let cluster = cluster.blocking_clients(2, |client| {
+        for step in client {
+            TcpStream::connect(("s1", PORT)).unwrap().read_exact(&mut [0]).unwrap();
+            step.ok();
+        }
+    });
+    cluster.rate(50.0).simulate(1..6).assert_holds();
+}
+
+#[test]
+#[should_panic = "no server has answered a client"]
+fn a_test_whose_steps_never_reach_a_server_is_vacuous() {
+    let cluster = echo().blocking_clients(1, |client| client.for_each(|step| step.ok()));
+    cluster.simulate(SEED).assert_holds();
+}
+
+#[test]
+#[should_panic = "no server has answered a client since its last start"]
+fn a_test_whose_client_hides_that_its_server_has_not_recovered_is_vacuous() {
+    let cluster = short().servers(["s1"], PORT, async |node| {
+        if std::fs::exists("answered").unwrap() {
+            let _listener = TcpListener::bind(node.listen_address());
+            pending::<()>().await;
+        }
+        serve(node, |request| std::fs::write("answered", "").map(|()| request.into()).unwrap())
+            .await;
+    });
+    let cluster = cluster.clients(1, async |mut client| {
+        while let Some(step) = client.next().await {
+            ask("").await;
+            step.ok();
+        }
+    });
+    cluster.faults([Fault::Crash]).simulate(SEED).assert_holds();
+}
+
+#[test]
+#[should_panic = "the third request"]
+fn a_report_about_which_nothing_is_asserted_must_hold() {
+    let _ = with_server(panics_at_three).clients(1, ask_in_each_step).simulate(SEED);
 }

@@ -126,7 +126,13 @@ fn mode(options: &TestOptions) -> Result<Mode, String> {
         };
         warn(format_args!("seedbed: the test runs in real time, without the supervisor: {reason}"));
     }
-    let virtual_only = [Nemesis::Pause, Nemesis::ClockSkew, Nemesis::ClockJump, Nemesis::PowerLoss];
+    let virtual_only = [
+        Nemesis::Pause,
+        Nemesis::ClockSkew,
+        Nemesis::ClockJump,
+        Nemesis::PowerLoss,
+        Nemesis::DiskError,
+    ];
     match options.settings.nemesis.iter().find(|kind| virtual_only.contains(kind)) {
         Some(kind) => Err(format!("`--nemesis {}` is not possible in real time", name_of(kind))),
         None => Ok(Mode::RealTime),

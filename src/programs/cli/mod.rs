@@ -1,8 +1,10 @@
-//! The command `test`, and what `new`, `replay`, `shrink`, `export` and `merge` do for it.
+//! The commands `test` and `crash`, and what `new`, `replay`, `shrink`, `export` and `merge` do for
+//! `test`.
 //!
 //! The commands are written once, for any `Kind` of test. Only this module prints.
 
 mod cluster_settings;
+mod crash;
 mod kinds;
 mod merge;
 mod new;
@@ -31,7 +33,10 @@ fn augment(command: Command) -> Command {
     let test = TestOptions::augment_args(Command::new("test"))
         .about("Simulates real servers, or a program that speaks Maelstrom's protocol")
         .display_order(2);
-    command.subcommand(test).mut_subcommands(|built_in| match built_in.get_name() {
+    let crash = crash::CrashOptions::augment_args(Command::new("crash"))
+        .about("Crashes a command at each of its system calls, and checks what it has stored")
+        .display_order(2);
+    command.subcommands([test, crash]).mut_subcommands(|built_in| match built_in.get_name() {
         "replay" => Debugging::augment_args(Permission::augment_args(built_in)),
         "shrink" => Permission::augment_args(built_in),
         "new" => new::augment(built_in),
@@ -48,6 +53,7 @@ fn parsed<O: FromArgMatches>(matches: &ArgMatches) -> O {
 fn run(matches: &ArgMatches) -> Option<Result<u8, String>> {
     let result = match matches.subcommand()? {
         ("test", matches) => run_test(matches),
+        ("crash", matches) => crash::run(&parsed(matches)),
         ("new", matches) => new::run(matches)?,
         ("merge", matches) => merge::run::<servers::Test>(&parsed(matches))
             .or_else(|| merge::run::<maelstrom::Test>(&parsed(matches)))?,

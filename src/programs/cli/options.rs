@@ -54,6 +54,9 @@ pub struct TestOptions {
     /// Starts further seeds for this long, such as 60s or 8h
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
     budget: Option<Duration>,
+    /// Goes on after a failure, and reports one failure for each property and crash point
+    #[arg(long, conflicts_with_all = ["shard", "real_time"])]
+    pub keep_going: bool,
     /// Runs each seed this many times, and compares the runs [default: the first seed, every 20th,
     /// and one that fails run twice]
     #[arg(long, value_name = "N", conflicts_with = "real_time")]
@@ -117,12 +120,14 @@ pub struct TestOptions {
     ///
     /// `program_digests` has the SHA-256 of each file of the programs, and `run_digest` a digest of
     /// all runs. `statistics` has `calls`, by operation and outcome, and `tested_faults`, the
-    /// faults that have hit something.
+    /// faults that have hit something. Its `points` are the crash points that faults have `hit`,
+    /// `missed` and `spared`. With `--keep-going`, `failures` has a report for each kind of
+    /// failure.
     #[arg(long)]
     pub json: bool,
 }
 
-fn cpu_limit(text: &str) -> Result<Duration, String> {
+pub fn cpu_limit(text: &str) -> Result<Duration, String> {
     let limit = parse_duration(text).map_err(|error| error.to_string())?;
     let least = Duration::from_millis(100);
     if limit < least { Err("the least limit is 0.1s".to_owned()) } else { Ok(limit) }

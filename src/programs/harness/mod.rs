@@ -19,24 +19,30 @@
 //! | module | contents |
 //! |---|---|
 //! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
+//! | `one_shot` | a command that runs to its exit |
 //! | `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
-//! | `nemesis`, `transactions`, `preemptions` | what a seed draws |
+//! | `nemesis`, `transactions`, `preemptions`, `points`, `aim` | what a seed draws |
 //! | `verdict`, `outside`, `judges`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
 //! | `store`, `shard` | files |
-//! | `switches`, `show`, `report`, `replay` | results for users |
+//! | `switches`, `show`, `report`, `keep_going`, `replay` | results for users |
 
+pub mod aim;
 pub mod campaign;
 mod delta;
 #[cfg(feature = "judge")]
 pub mod judges;
+#[cfg(feature = "cli")]
+pub mod keep_going;
 pub mod latency;
 pub mod limits;
 pub mod nemesis;
+pub mod one_shot;
 pub mod outside;
 pub mod plan;
+pub mod points;
 pub mod preemptions;
 pub mod queue;
 pub mod random;

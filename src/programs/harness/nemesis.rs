@@ -50,6 +50,11 @@ pub enum Fault {
     PowerLoss {
         node: usize,
     },
+    /// A write or a sync of a node has failed. The fault ends with a crash and a restart. Only a
+    /// run has such a fault, since it is aimed at a point.
+    DiskError {
+        node: usize,
+    },
 }
 
 impl Fault {
@@ -58,6 +63,7 @@ impl Fault {
             Fault::Pause { node }
             | Fault::Crash { node }
             | Fault::PowerLoss { node }
+            | Fault::DiskError { node }
             | Fault::ClockOffset { node, .. } => Some(node),
             Fault::Partition(_) | Fault::Loss | Fault::Duplication => None,
         }
@@ -72,6 +78,7 @@ impl Fault {
             Fault::Pause { .. } => Nemesis::Pause,
             Fault::Crash { .. } => Nemesis::Crash,
             Fault::PowerLoss { .. } => Nemesis::PowerLoss,
+            Fault::DiskError { .. } => Nemesis::DiskError,
             Fault::ClockOffset { .. } if is_from_boot => Nemesis::ClockSkew,
             Fault::ClockOffset { .. } => Nemesis::ClockJump,
         }
@@ -93,6 +100,7 @@ impl Fault {
             Fault::Pause { node }
             | Fault::Crash { node }
             | Fault::PowerLoss { node }
+            | Fault::DiskError { node }
             | Fault::ClockOffset { node, .. } => *node = rename(*node)?,
             Fault::Loss | Fault::Duplication => {}
         }
@@ -138,7 +146,7 @@ pub fn faults(settings: &Settings, seed: u64, duration: Time) -> Vec<PlannedFaul
 fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
     let node = random.index(settings.node_count);
     let mut at_targets = |fault: fn(usize) -> Fault| {
-        let hit = targets(settings, random);
+        let hit = subset(number_of_targets(settings, random), settings.node_count, random);
         (0..settings.node_count).filter(|node| hit >> node & 1 == 1).map(fault).collect()
     };
     match kind {
@@ -148,21 +156,21 @@ fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
         Nemesis::Pause => at_targets(|node| Fault::Pause { node }),
         Nemesis::Crash => at_targets(|node| Fault::Crash { node }),
         Nemesis::PowerLoss => at_targets(|node| Fault::PowerLoss { node }),
-        // Only a cluster knows its commands.
-        Nemesis::Command => Vec::new(),
+        // Only a cluster knows its commands, and a disk error needs a point.
+        Nemesis::Command | Nemesis::DiskError => Vec::new(),
         Nemesis::ClockSkew | Nemesis::ClockJump => {
             vec![clock_offset(node, JUMP_MAX_MILLISECONDS, random)]
         }
     }
 }
 
-/// Draws the nodes that a crash, a power loss or a pause hits, as a bit set.
-fn targets(settings: &Settings, random: &mut Random) -> u64 {
+/// Draws the number of nodes that a crash, a power loss or a pause hits, which is at least one.
+pub fn number_of_targets(settings: &Settings, random: &mut Random) -> usize {
     let asked = &settings.nemesis_targets[..];
     let targets = if asked.is_empty() { &Target::ALL } else { asked };
     let sizes = targets.iter().map(|target| target.size(settings.node_count));
     let sizes = Vec::from_iter(sizes.filter(|size| *size > 0));
-    subset(sizes[random.index(sizes.len())], settings.node_count, random)
+    sizes.get(random.index(sizes.len())).copied().unwrap_or(1)
 }
 
 /// Draws `size` of the `nodes` nodes, as a bit set.

@@ -55,10 +55,11 @@ pub enum Nemesis {
     PowerLoss,
     // The faults that the tables `[[fault]]` of a cluster file define.
     Command,
+    DiskError,
 }
 
 impl Nemesis {
-    pub const ALL: [Nemesis; 9] = [
+    pub const ALL: [Nemesis; 10] = [
         Nemesis::Partition,
         Nemesis::Loss,
         Nemesis::Duplication,
@@ -68,7 +69,13 @@ impl Nemesis {
         Nemesis::ClockJump,
         Nemesis::PowerLoss,
         Nemesis::Command,
+        Nemesis::DiskError,
     ];
+
+    /// Whether the fault kills a node's process when it begins.
+    pub fn kills(self) -> bool {
+        matches!(self, Nemesis::Crash | Nemesis::PowerLoss)
+    }
 
     /// Whether the fault hits links, and not a node.
     pub fn is_of_network(self) -> bool {
@@ -354,8 +361,12 @@ impl Settings {
 
     /// Whether nodes crash, lose power or pause.
     pub fn stops_nodes(&self) -> bool {
-        let stops = |kind| matches!(kind, Nemesis::Crash | Nemesis::PowerLoss | Nemesis::Pause);
-        self.nemesis.iter().copied().any(stops)
+        self.nemesis.iter().any(|kind| kind.kills() || *kind == Nemesis::Pause)
+    }
+
+    /// Whether a fault may undo what nodes have written, so that their disks must log it.
+    pub fn loses_writes(&self) -> bool {
+        self.nemesis.iter().any(|kind| matches!(kind, Nemesis::PowerLoss | Nemesis::DiskError))
     }
 
     pub fn clients(&self) -> usize {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use seedbed_support::output::unwritable;
 use serde_json::{Value, json};
 
+use super::aim::Aims;
 use super::campaign::Campaign;
 use super::shrink::Shrink;
 use super::store::{Store, write};
@@ -36,6 +37,9 @@ pub trait Show: Summarize + Shrink + Store {
     /// The lines that introduce the listing of the run `shown`, which violates nothing; `None` if
     /// that run is not worth listing.
     fn introduction(campaign: &Campaign<Self>, shown: &Trace<Self>) -> Option<Vec<String>>;
+
+    /// The aimed faults of a plan.
+    fn aims(plan: &mut Self::Plan) -> &mut Aims;
 
     /// Advice on a failure that has been shrunk.
     fn advice(&self, _: &Trace<Self>) -> Option<String> {

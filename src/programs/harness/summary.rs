@@ -159,6 +159,9 @@ impl<T: Summarize> Summary<T> {
         let statistics = &mut report["statistics"];
         statistics["calls"] = json!(totals.calls);
         statistics["tested_faults"] = json!(totals.faults);
+        if !totals.points.is_empty() {
+            statistics["points"] = json!(totals.points);
+        }
         statistics["simulated_seconds"] = json!(time::in_seconds(totals.microseconds));
         report
     }

@@ -8,6 +8,7 @@ use seedbed_support::plural::counted;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::points::Reached;
 use super::settings::{Nemesis, name_of};
 use super::time::Time;
 use super::verdict::{Outcome, Skip, Verdict};
@@ -61,6 +62,9 @@ pub struct Totals<S> {
     pub calls: BTreeMap<String, Outcomes>,
     /// The faults that have hit something in the evaluated runs, by the name of their kind.
     pub faults: BTreeMap<String, u64>,
+    /// The crash points that the evaluated runs have reached.
+    #[serde(default, skip_serializing_if = "Reached::is_empty")]
+    pub points: Reached,
     /// The ways in which nodes have written that no power loss can undo.
     pub uncovered: BTreeSet<Uncovered>,
     /// The first paths outside the nodes' folders that runs have written. There is one more than
@@ -110,6 +114,13 @@ impl<S: Statistics> Totals<S> {
         }
     }
 
+    /// Counts the crash points of one run, if it has a verdict.
+    pub fn count_points(&mut self, points: &Reached) {
+        if self.evaluated > 0 {
+            self.points.add(points.clone());
+        }
+    }
+
     /// Whether a fault of this kind has hit something in a run with a verdict.
     pub fn has_tested(&self, kind: Nemesis) -> bool {
         self.faults.contains_key(&name_of(&kind))
@@ -135,6 +146,7 @@ impl<S: Statistics> Totals<S> {
             add(self.faults.entry(kind).or_default(), count);
         }
         next.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
+        self.points.add(next.points);
         add(&mut self.evaluated, next.evaluated);
         add(&mut self.microseconds, next.microseconds);
         self.digest = self.digest.wrapping_add(next.digest);

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::rc::Rc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use seedbed_supervisor::disk::{Disk, PowerLoss, Uncovered};
 use seedbed_supervisor::local::{Coverage, Devices, LocalProcess, OutsideFiles, Tracer};
+use seedbed_supervisor::point::Observer;
 use seedbed_supervisor::{Output, Preemption, RealProcess, Site};
 use seedbed_support::digest::digest_of;
 use serde::{Deserialize, Serialize};
@@ -17,6 +19,7 @@ use crate::harness::time::Time;
 use crate::maelstrom::Test;
 use crate::maelstrom::plan::Plan;
 use crate::maelstrom::program::Program;
+use crate::maelstrom::revision::Revision;
 use crate::maelstrom::runtimes;
 
 /// The number of unread outputs at which programs that run in real time block.
@@ -120,16 +123,23 @@ impl<'a> Host<'a> {
         self.has_disks = true;
     }
 
-    pub fn start(&mut self, node: usize, plan: &Plan) -> io::Result<()> {
+    pub fn start(
+        &mut self,
+        node: usize,
+        plan: &Plan,
+        observer: Option<Rc<dyn Observer>>,
+    ) -> io::Result<()> {
         let incarnation = self.slots[node].incarnation;
         let folder = self.folders.path().join(format!("n{node}"));
         std::fs::create_dir_all(&folder)?;
         let disk = &mut self.slots[node].disk;
         if self.has_disks && disk.is_none() {
-            *disk = Some(Disk::new(&folder)?);
+            let new = Disk::new(&folder)?;
+            let has_pages = self.test.revision >= Revision::OutsideWrites;
+            *disk = Some(if has_pages { new.with_mapped_pages() } else { new });
         }
         let outside = Some(self.outside.clone());
-        let devices = Devices { disk: disk.clone(), outside, ..Devices::default() };
+        let devices = Devices { disk: disk.clone(), outside, observer, ..Devices::default() };
         let cache = folder.with_extension("cache");
         let seed = digest_of(&(plan.seed, node as u64, incarnation));
         let mut launch = self.program.launch(folder, seed);
@@ -163,6 +173,12 @@ impl<'a> Host<'a> {
             return Ok(PowerLoss::default());
         };
         disk.lose_power(digest_of(&(plan.seed, "power", node as u64, incarnation)))
+    }
+
+    /// Makes the pages that the failed syncs of a node have lost read as on its disk. The node must
+    /// be down.
+    pub fn evict_lost_pages(&self, node: usize) -> io::Result<()> {
+        self.slots[node].disk.iter().try_for_each(Disk::evict_lost_pages)
     }
 
     /// The ways in which the nodes have written that a power loss can't undo.

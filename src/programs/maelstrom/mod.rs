@@ -153,7 +153,11 @@ impl test::Test for Test {
     fn plan(&self, program: &Program, seed: u64) -> Result<Plan, String> {
         let none = PreemptionPoints::default();
         let points = self.preemption_points(program, seed)?.unwrap_or(&none);
-        Ok(Plan::of_seed(&self.settings, seed, points))
+        let mut plan = Plan::of_seed(&self.settings, seed, points);
+        if self.is_deterministic() {
+            plan.add_aims(&self.settings);
+        }
+        Ok(plan)
     }
 
     fn is_valid(&self, plan: &Plan) -> bool {

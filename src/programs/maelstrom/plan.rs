@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::harness::aim::{Aims, Scope};
 use crate::harness::nemesis::{self, Fault};
 use crate::harness::plan::{self, Period, PlannedFault};
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
@@ -60,6 +61,8 @@ pub struct Plan {
     /// call, and the call is left out if no client is idle.
     pub pins_clients: bool,
     pub faults: Vec<PlannedFault<Fault>>,
+    #[serde(default, skip_serializing_if = "Aims::is_off")]
+    pub aims: Aims,
     /// How the threads of the nodes interleave. A plan from before `Revision::Preemptions` has
     /// none.
     #[serde(default)]
@@ -96,6 +99,7 @@ impl Plan {
             calls,
             pins_clients: false,
             faults: nemesis::faults(settings, seed, duration),
+            aims: Aims::default(),
             interleaving: Some(Interleaving::of_seed(seed, settings.node_count)),
             preemptions: Vec::new(),
             cut: None,
@@ -143,6 +147,30 @@ impl Plan {
         }
     }
 
+    /// Lets the run draw faults that are aimed at points.
+    pub fn add_aims(&mut self, settings: &Settings) {
+        let kind = |fault: &Fault| fault.kind(false);
+        self.aims = Aims::of_seed(settings, (self.seed, self.nodes), &mut self.faults, kind);
+    }
+
+    /// What the aimed faults of this plan depend on.
+    pub fn scope(&self, settings: &Settings) -> Scope {
+        let period = |it: &PlannedFault<Fault>| it.begin..it.end.unwrap_or(self.duration);
+        Scope {
+            settings: settings.clone(),
+            seed: self.seed,
+            nodes: (0..self.nodes).collect(),
+            spared: Vec::new(),
+            duration: self.duration,
+            call_times: self.calls.iter().map(|call| call.time).collect(),
+            random_faults: self
+                .faults
+                .iter()
+                .map(|it| (it.fault.kind(false), period(it)))
+                .collect(),
+        }
+    }
+
     /// When a node first boots.
     pub fn boot_time(&self, node: usize) -> Time {
         self.boots.get(node).map_or(0, |boot| boot / NANOSECONDS)
@@ -183,6 +211,7 @@ impl Plan {
             && self.client_nodes.iter().all(|client_node| *client_node < self.nodes)
             && self.calls.iter().all(is_valid_call)
             && self.faults.iter().all(is_valid_fault)
+            && self.aims.is_valid(self.nodes, self.duration)
             && self.interleaving.as_ref().is_none_or(|it| it.is_valid(self.nodes))
             && self.preemptions.iter().all(|it| it.node < self.nodes && it.time <= self.duration)
     }
@@ -196,6 +225,7 @@ impl plan::Plan for Plan {
     fn times(&self) -> BTreeSet<Time> {
         let mut times = BTreeSet::from([0, self.duration]);
         times.extend(self.calls.iter().map(|call| call.time));
+        times.extend(self.aims.times());
         times.extend(self.preemptions.iter().map(|preemption| preemption.time));
         times.extend(self.faults.iter().flat_map(PlannedFault::times));
         times
@@ -205,6 +235,7 @@ impl plan::Plan for Plan {
         period.remove_from_events(&mut self.calls, |call| &mut call.time);
         period.remove_from_events(&mut self.preemptions, |preemption| &mut preemption.time);
         period.remove_from_faults(&mut self.faults);
+        self.aims.remove_time(period);
         self.duration = period.moved(self.duration);
     }
 

@@ -18,7 +18,8 @@ pub enum Revision {
     Preemptions,
     /// The supervisor has [`Rules::V3`], so `signalfd` works.
     SignalFiles,
-    /// The supervisor has [`Rules::V4`], and notes what nodes write outside their folders.
+    /// The supervisor has [`Rules::V4`], and notes what nodes write outside their folders. A power
+    /// loss also undoes writes through mappings.
     OutsideWrites,
 }
 

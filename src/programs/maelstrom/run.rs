@@ -7,7 +7,9 @@ use seedbed_supervisor::{Preemption, Switch};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::harness::aim::Hit;
 use crate::harness::nemesis::Fault;
+use crate::harness::points::RunPoints;
 use crate::harness::settings::{Names, Nemesis};
 use crate::harness::time::Time;
 use crate::harness::verdict::{Outcome, Violation};
@@ -52,6 +54,8 @@ pub enum Event {
     Output,
     FaultBegins(Fault),
     FaultEnds(Fault),
+    /// A node exits after an error of its disk.
+    Exit,
     /// The nodes have had time to recover, and the final reads begin.
     FinalPhase,
     /// The workload has ended. Further calls only show whether silent nodes still answer.
@@ -76,6 +80,9 @@ pub struct Step {
     /// What a power loss that begins in this step does to the node's files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub power_loss: Option<Box<PowerLoss>>,
+    /// Where the fault that begins in this step has struck, if it was aimed at a point.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hit: Option<Box<Hit>>,
 }
 
 /// A call that a client has made in a program's run.
@@ -122,6 +129,9 @@ pub struct Run {
     /// The kind of each fault that has hit a node or a message. A trace's file does not store them.
     #[serde(skip)]
     pub hits: Vec<Nemesis>,
+    /// The crash points that the nodes have reached.
+    #[serde(skip)]
+    pub points: RunPoints,
 }
 
 impl Call {
@@ -188,6 +198,10 @@ impl Run {
                 if let Event::Deliver(message) = step.event {
                     past[message.step] = true;
                 }
+            }
+            // An aimed fault needs the steps that lead its node to the point.
+            if let (Event::FaultBegins(fault), Some(_)) = (step.event, &step.hit) {
+                involved.extend(fault.node().map(Address::Node));
             }
             past[index] |= step.at.is_none() && !matches!(step.event, Event::Timeout { .. });
         }

@@ -44,7 +44,9 @@ impl Cost {
             Some(violation) => run.causal_past(violation).into_iter().map(usize::from).sum(),
             None => run.steps.len(),
         };
-        let parts = plan.calls.len() + plan.faults.len() + plan.preemptions.len() + plan.nodes;
+        let aimed: usize = plan.aims.faults.iter().map(|fault| 1 + fault.others.len()).sum();
+        let parts =
+            plan.calls.len() + plan.faults.len() + aimed + plan.preemptions.len() + plan.nodes;
         Cost { parts, steps, duration: plan.duration }
     }
 }
@@ -54,7 +56,7 @@ impl Shrink for Test {
         Size::from([
             (Measure::Steps, run.steps.len()),
             (Measure::Calls, run.calls.len()),
-            (Measure::Faults, plan.faults.len()),
+            (Measure::Faults, plan.faults.len() + plan.aims.faults.len()),
             (Measure::Nodes, plan.nodes),
             (Measure::Preemptions, run.preemptions().count()),
         ])
@@ -127,6 +129,8 @@ fn minimize(shrinker: &mut Shrinker<'_>, further_seeds: u64) {
         let before = Cost::of(shrinker.best);
         let with_preemptions = variants(&shrinker.best.plan, further_seeds);
         shrinker.leave_out(|plan| &mut plan.faults, &with_preemptions);
+        shrinker.leave_out(|plan| &mut plan.aims.faults, &with_preemptions);
+        shrinker.try_changes(1, &[], &|plan, _| plan.aims.spare_companions());
         shrinker.leave_out(|plan| &mut plan.preemptions, &with_preemptions);
         let remaining = variants(&shrinker.best.plan, further_seeds);
         let is_race = !shrinker.best.plan.preemptions.is_empty();
@@ -178,6 +182,10 @@ fn remove_node(plan: &mut Plan, node: usize) {
     plan.client_nodes = plan.client_nodes.iter().copied().filter_map(rename).collect();
     plan.faults.retain_mut(|planned| {
         planned.fault.renamed(rename).inspect(|renamed| planned.fault = *renamed).is_some()
+    });
+    plan.aims.faults.retain_mut(|fault| {
+        fault.others = fault.others.iter().copied().filter_map(rename).collect();
+        rename(fault.node).inspect(|renamed| fault.node = *renamed).is_some()
     });
     plan.preemptions.retain_mut(|planned| {
         rename(planned.node).inspect(|renamed| planned.node = *renamed).is_some()

@@ -4,6 +4,7 @@
 //! faults come and go. When the last call has ended, the nodes get some time to recover, and the
 //! clients make their final reads. At last, the nodes that have fallen silent are probed.
 
+mod aimed;
 mod clients;
 mod coverage;
 mod nodes;
@@ -16,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::local::{Tracer, with_tracer};
 
+use crate::harness::aim::Aimer;
 use crate::harness::nemesis::Fault;
 use crate::harness::queue::EventQueue;
 use crate::harness::settings::{Nemesis, Settings};
@@ -126,6 +128,7 @@ struct Simulation<'a> {
     clients: Vec<Client>,
     /// The faults that are present.
     faults: Vec<Fault>,
+    aimer: Aimer,
     /// The kinds of the present network faults that have not hit a message yet.
     unhit: Vec<Nemesis>,
     /// The node for which the current step has queued an input, until it runs or is postponed.
@@ -164,10 +167,14 @@ impl Test {
     ) -> Result<Execution<Test>, String> {
         self.with_simulation(program, plan, |mut simulation| {
             let stop = simulation.start().and_then(|()| simulation.run_while(&|_| true)).err();
-            simulation.run.uncovered = simulation.host.uncovered();
+            if self.settings.nemesis.contains(&Nemesis::PowerLoss) {
+                simulation.run.uncovered = simulation.host.uncovered();
+            }
+            let aims;
+            (aims, simulation.run.points.0) = simulation.aimer.finish();
             let outside = simulation.host.outside();
             let Simulation { run, made, work, .. } = simulation;
-            let plan = Plan { calls: made, pins_clients: true, ..plan.clone() };
+            let plan = Plan { calls: made, pins_clients: true, aims, ..plan.clone() };
             Execution { plan, run, stop, inputs: BTreeSet::new(), outside, work }
         })
     }
@@ -196,7 +203,7 @@ impl Test {
     ) -> Result<Simulation<'a>, String> {
         let mut host = Host::new(self, program, tracer, plan.nodes)
             .map_err(|error| format!("the nodes' folders can't be created: {error}"))?;
-        if self.settings.nemesis.contains(&Nemesis::PowerLoss) {
+        if self.settings.loses_writes() {
             host.prepare_disks();
         }
         Ok(Simulation {
@@ -209,6 +216,7 @@ impl Test {
             nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
             clients: plan.client_nodes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
+            aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings)),
             unhit: Vec::new(),
             undecided: None,
             phase: Phase::Setup,
@@ -311,6 +319,7 @@ impl Simulation<'_> {
         self.phase = Phase::Load;
         let origin = (self.now + 1).next_multiple_of(10 * MILLISECOND);
         self.run.origin = origin;
+        self.aimer.note_load(origin);
         for planned in &self.plan.faults {
             if let Some(end) = planned.end {
                 self.queue.schedule(origin + planned.begin, Pending::FaultBegins(planned.fault));
@@ -337,8 +346,9 @@ impl Simulation<'_> {
             *self.steps_taken.entry(at).or_default() += 1;
         }
         self.recorded_bytes += size_of::<Step>();
-        let (sent, stderr, switches, power_loss) = Default::default();
-        self.run.steps.push(Step { time: self.now, at, event, sent, stderr, switches, power_loss });
+        let (sent, stderr, switches, power_loss, hit) = Default::default();
+        let time = self.now;
+        self.run.steps.push(Step { time, at, event, sent, stderr, switches, power_loss, hit });
     }
 
     fn current_step(&self) -> usize {

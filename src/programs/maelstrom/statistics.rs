@@ -223,6 +223,7 @@ pub fn lines(totals: &Totals<Statistics>) -> Vec<String> {
     if let PowerLosses { count: count @ 1.., operations } = counts.power_losses {
         lines.push(format!("power losses: {count}, in which {operations}"));
     }
+    lines.extend(totals.points.line());
     for (kind, Outcomes { ok, fail, info }) in &totals.calls {
         lines.push(format!("{kind}: {ok} ok, {fail} failed, {info} unknown"));
     }

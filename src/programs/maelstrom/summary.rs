@@ -12,6 +12,7 @@ use super::program::Program;
 use super::statistics::{self, Statistics};
 use super::workload::response::kind;
 use super::{Test, Trace};
+use crate::harness::aim::NO_DISK_ERROR;
 use crate::harness::nemesis::needs_more_nodes;
 use crate::harness::settings::{Nemesis, name_of};
 use crate::harness::shard::Divide;
@@ -66,6 +67,7 @@ impl Summarize for Test {
         for call in run.workload_calls() {
             totals.count_call(kind(&call.request), call.outcome());
         }
+        totals.count_points(&run.points.0);
         run.hits.iter().for_each(|kind| totals.count_fault(*kind));
         totals
     }
@@ -91,9 +93,12 @@ impl Summarize for Test {
         }
         let has_no_partition =
             settings.nemesis.contains(&Nemesis::Partition) && totals.statistics.partitions == 0;
+        let lacks_disk_errors = settings.nemesis.contains(&Nemesis::DiskError)
+            && !totals.has_tested(Nemesis::DiskError);
         let reason = match settings.nemesis.iter().find(|kind| needs_more_nodes(settings, **kind)) {
             Some(kind) => format!("no {} happens, because it needs more nodes", name_of(kind)),
             None if has_no_partition => "no partition happens before the runs end".to_owned(),
+            None if lacks_disk_errors => NO_DISK_ERROR.to_owned(),
             None => return None,
         };
         Some(Verdict::vacuous(Skip::FaultNeverHappens, reason))

@@ -63,7 +63,7 @@ fn of_calls(settings: &Settings, run: &Run) -> Result<Verdict, String> {
 fn of_echoes(settings: &Settings, run: &Run) -> Verdict {
     let is_wrong = |call: &Call| match run.response(call) {
         Some(response) => response.fields().get("echo").as_ref() != Some(&call.request["echo"]),
-        None => !settings.stops_nodes(),
+        None => !settings.stops_nodes() && !settings.loses_writes(),
     };
     let reason = "A request does not get its `echo` back.";
     match run.workload_calls().iter().position(is_wrong) {

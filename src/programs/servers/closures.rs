@@ -19,6 +19,8 @@ pub enum Report {
     Start,
     /// A thread has panicked. It waits for ever, so a core file has its stack.
     Panic(Panic),
+    /// The command of a crash test makes this promise.
+    Promise(String),
 }
 
 /// A line of a source file.

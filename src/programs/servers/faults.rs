@@ -46,13 +46,16 @@ pub enum Fault {
     },
     /// A fault that hits the server which is the leader when the fault begins. Only a plan has such
     /// a fault, and a run records what it has become.
-    AtLeader(Aimed),
+    AtLeader(LeaderFault),
+    /// A write or a sync of this node has failed. The fault ends with a crash and a restart. Only a
+    /// run has such a fault, since it is aimed at a point.
+    DiskError(usize),
 }
 
 /// A fault whose target is yet to be found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Aimed {
+pub enum LeaderFault {
     /// A partition separates the target from all others, except the nodes `beside` it.
     Partition,
     Pause,
@@ -62,15 +65,15 @@ pub enum Aimed {
     Command(usize),
 }
 
-impl Aimed {
+impl LeaderFault {
     /// The aimed fault of the kind of `fault`, if that kind can be aimed.
-    fn like(fault: &Fault) -> Option<Aimed> {
+    fn like(fault: &Fault) -> Option<LeaderFault> {
         match *fault {
-            Fault::Partition(_) => Some(Aimed::Partition),
-            Fault::Pause(_) => Some(Aimed::Pause),
-            Fault::Crash(_) => Some(Aimed::Crash),
-            Fault::PowerLoss(_) => Some(Aimed::PowerLoss),
-            Fault::Command { index, .. } => Some(Aimed::Command(index)),
+            Fault::Partition(_) => Some(LeaderFault::Partition),
+            Fault::Pause(_) => Some(LeaderFault::Pause),
+            Fault::Crash(_) => Some(LeaderFault::Crash),
+            Fault::PowerLoss(_) => Some(LeaderFault::PowerLoss),
+            Fault::Command { index, .. } => Some(LeaderFault::Command(index)),
             _ => None,
         }
     }
@@ -78,16 +81,16 @@ impl Aimed {
     /// The fault with the server `node` as its target; `None` if that server is spared.
     pub fn at(self, node: usize, cluster: &Cluster) -> Option<Fault> {
         let fault = match self {
-            Aimed::Partition => {
+            LeaderFault::Partition => {
                 let sites = sites(cluster);
                 let own = sites.iter().position(|site| site.contains(&node))?;
                 let links = links_between(&sites, cluster, &|from, to| from == own || to == own);
                 return (!links.is_empty()).then_some(Fault::Partition(links));
             }
-            Aimed::Pause => Fault::Pause(node),
-            Aimed::Crash => Fault::Crash(node),
-            Aimed::PowerLoss => Fault::PowerLoss(node),
-            Aimed::Command(index) => Fault::Command { index, node },
+            LeaderFault::Pause => Fault::Pause(node),
+            LeaderFault::Crash => Fault::Crash(node),
+            LeaderFault::PowerLoss => Fault::PowerLoss(node),
+            LeaderFault::Command(index) => Fault::Command { index, node },
         };
         cluster.targets.nodes.contains(&node).then_some(fault)
     }
@@ -101,28 +104,29 @@ impl Fault {
             Fault::Command { index, node } => {
                 is_defined(index) && cluster.servers().contains(&node)
             }
-            Fault::AtLeader(Aimed::Command(index)) if !is_defined(index) => false,
+            Fault::AtLeader(LeaderFault::Command(index)) if !is_defined(index) => false,
             Fault::AtLeader(_) => cluster.tasks.leader.is_some(),
             _ => self.nodes().iter().all(|node| *node < cluster.clients().end),
         }
     }
 
-    /// Whether the fault kills the process of a node.
+    /// Whether the fault kills the process of a node, which restarts when the fault ends.
     pub fn kills(&self) -> bool {
-        matches!(self, Fault::Crash(_) | Fault::PowerLoss(_))
+        matches!(self, Fault::Crash(_) | Fault::PowerLoss(_) | Fault::DiskError(_))
     }
 
     pub fn kind(&self) -> Nemesis {
         match self {
-            Fault::Partition(_) | Fault::AtLeader(Aimed::Partition) => Nemesis::Partition,
+            Fault::Partition(_) | Fault::AtLeader(LeaderFault::Partition) => Nemesis::Partition,
             Fault::Loss(_) => Nemesis::Loss,
             Fault::Duplication(_) => Nemesis::Duplication,
-            Fault::Pause(_) | Fault::AtLeader(Aimed::Pause) => Nemesis::Pause,
-            Fault::Crash(_) | Fault::AtLeader(Aimed::Crash) => Nemesis::Crash,
-            Fault::PowerLoss(_) | Fault::AtLeader(Aimed::PowerLoss) => Nemesis::PowerLoss,
+            Fault::Pause(_) | Fault::AtLeader(LeaderFault::Pause) => Nemesis::Pause,
+            Fault::Crash(_) | Fault::AtLeader(LeaderFault::Crash) => Nemesis::Crash,
+            Fault::PowerLoss(_) | Fault::AtLeader(LeaderFault::PowerLoss) => Nemesis::PowerLoss,
+            Fault::DiskError(_) => Nemesis::DiskError,
             Fault::ClockSkew { .. } => Nemesis::ClockSkew,
             Fault::ClockJump { .. } => Nemesis::ClockJump,
-            Fault::Command { .. } | Fault::AtLeader(Aimed::Command(_)) => Nemesis::Command,
+            Fault::Command { .. } | Fault::AtLeader(LeaderFault::Command(_)) => Nemesis::Command,
         }
     }
 
@@ -139,6 +143,7 @@ impl Fault {
             Fault::Pause(node)
             | Fault::Crash(node)
             | Fault::PowerLoss(node)
+            | Fault::DiskError(node)
             | Fault::Command { node, .. }
             | Fault::ClockSkew { node, .. }
             | Fault::ClockJump { node, .. } => [node].into(),
@@ -155,6 +160,7 @@ impl Fault {
             Fault::Pause(node) => format!("{} pauses", cluster.name_of(node)),
             Fault::Crash(node) => format!("{} crashes", cluster.name_of(node)),
             Fault::PowerLoss(node) => format!("{} loses power", cluster.name_of(node)),
+            Fault::DiskError(node) => format!("{}'s disk fails", cluster.name_of(node)),
             Fault::ClockSkew { node, milliseconds } | Fault::ClockJump { node, milliseconds } => {
                 let seconds = f64::from(milliseconds) / 1e3;
                 format!("{}'s clock is off by {seconds:+.3} s", cluster.name_of(node))
@@ -191,6 +197,9 @@ impl Fault {
                 format!("{}'s clock jumps back", cluster.name_of(node))
             }
             Fault::Command { index, .. } => format!("`{}` ends", cluster.tasks.faults[index].name),
+            Fault::DiskError(node) => {
+                format!("{} is killed, and its disk works again", cluster.name_of(node))
+            }
             Fault::Crash(_)
             | Fault::PowerLoss(_)
             | Fault::ClockSkew { .. }
@@ -257,8 +266,7 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
             return Err("`--nemesis command` hits no server: all are spared".into());
         }
     }
-    let restarts =
-        [Nemesis::Crash, Nemesis::PowerLoss].iter().any(|it| settings.nemesis.contains(it));
+    let restarts = settings.nemesis.iter().any(|kind| kind.kills());
     if targets.crash_stop.iter().any(|node| !restarts || !targets.nodes.contains(node)) {
         return Err("`crash-stop` has no effect on a node that never crashes".into());
     }
@@ -311,7 +319,7 @@ fn aim(faults: &[PlannedFault<Fault>], share: f64, seed: u64) -> Vec<PlannedFaul
     {
         let is_aimed = (random.below(STEPS) as f64) < share * STEPS as f64;
         let end = group.iter().find_map(|planned| planned.end);
-        match Aimed::like(&group[0].fault).filter(|_| is_aimed && end.is_some()) {
+        match LeaderFault::like(&group[0].fault).filter(|_| is_aimed && end.is_some()) {
             Some(aimed) => {
                 all.push(PlannedFault { begin: group[0].begin, end, fault: Fault::AtLeader(aimed) })
             }
@@ -344,6 +352,7 @@ pub fn draw(
             nemesis::Fault::Pause { .. } => Fault::Pause(node),
             nemesis::Fault::Crash { .. } => Fault::Crash(node),
             nemesis::Fault::PowerLoss { .. } => Fault::PowerLoss(node),
+            nemesis::Fault::DiskError { .. } => Fault::DiskError(node),
             nemesis::Fault::ClockOffset { milliseconds, .. } => match end {
                 Some(_) => Fault::ClockJump { node, milliseconds },
                 None => Fault::ClockSkew { node, milliseconds },

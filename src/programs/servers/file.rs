@@ -105,6 +105,7 @@ pub struct UserFault {
 
 /// The model of a file system, which decides what a power loss may undo.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 pub enum FileSystem {
     /// A power loss may undo any operation that was not synced.

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
-use seedbed_supervisor::local::{Denied, Mount, Namespace};
+use seedbed_supervisor::local::{Mount, Namespace};
 use seedbed_supervisor::{Launch, Rules};
 
 use super::assertions;
@@ -18,7 +18,6 @@ use super::revision::Revision;
 use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
 use crate::harness::scratch;
 use crate::harness::summary::{Digests, digest_of_file};
-use crate::harness::text::excerpt;
 
 /// The path of `env`. Programs in the cluster's folder start through it, so that `argv[0]` is their
 /// virtual path.
@@ -231,27 +230,6 @@ pub fn clear_memory(folder: &Path) -> io::Result<()> {
 pub fn is_in_memory(path: &Path) -> bool {
     let names = [SHARED_MEMORY, "proc", "sys", assertions::PATH.trim_start_matches('/')];
     names.iter().any(|name| path.starts_with(Path::new("..").join(name)))
-}
-
-/// The sentence that names what the supervisor has `denied` a node before it failed, with a space
-/// after it. The text is empty if there is nothing.
-pub fn denials<'a>(denied: impl Iterator<Item = &'a Denied>) -> String {
-    let clauses = Vec::from_iter(denied.map(|denied| match denied {
-        Denied::Call(name) => format!("refused a call of `{name}`"),
-        Denied::File(path) => format!("hidden {}", path.display()),
-    }));
-    match clauses.is_empty() {
-        true => String::new(),
-        false => format!("Just before, the supervisor has {}. ", clauses.join(", and ")),
-    }
-}
-
-/// The end of the message of an error that shows the last lines of a node's `log`.
-pub fn log_tail(log: &[&str]) -> String {
-    const LINES: usize = 40;
-    let start = if log.is_empty() { "Its log is empty" } else { "Its log ends:" };
-    let lines = log[log.len().saturating_sub(LINES)..].iter();
-    lines.fold(start.to_owned(), |text, line| format!("{text}\n  {}", excerpt(line, 300)))
 }
 
 /// The SHA-256 of each file, by its path as the nodes see it. A cluster with closures has none: its

@@ -9,7 +9,8 @@ use serde_json::Value;
 
 use super::Trace;
 use super::cluster::Cluster;
-use super::run::{Call, Event, Timestamp};
+use super::faults::Fault;
+use super::run::{Call, Event, TimedEvent, Timestamp};
 use crate::harness::show::Selection;
 use crate::harness::switches;
 use crate::harness::text::excerpt;
@@ -67,8 +68,13 @@ pub fn call(cluster: &Cluster, call: &Call) -> String {
 }
 
 /// An event in words; `None` for the end of a fault that a restart reports, or of a clock skew.
-pub fn event(cluster: &Cluster, event: &Event) -> Option<String> {
-    Some(match event {
+pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
+    Some(match &timed.event {
+        Event::FaultBegins(fault)
+            if let Some((hit, node)) = timed.hit.as_ref().zip(fault.nodes().first()) =>
+        {
+            excerpt(&hit.sentence(cluster.name_of(*node)), 500)
+        }
         Event::LoadBegins => "the servers are ready, and the clients start".to_owned(),
         Event::FaultBegins(fault) => fault.description(cluster),
         Event::FaultEnds(fault) => fault.ending(cluster)?,
@@ -127,10 +133,11 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
             continue;
         }
         // A log line has no position. At one time, it follows a restart, and precedes all else.
-        let is_restart = matches!(timed.event, Event::Restart { .. });
+        let is_restart =
+            matches!(timed.event, Event::Restart { .. } | Event::FaultEnds(Fault::DiskError(_)));
         let (time, position) =
             (timed.timestamp.time, if is_restart { 0 } else { timed.timestamp.position });
-        lines.extend(event(cluster, &timed.event).map(|text| (time, position, text)));
+        lines.extend(event(cluster, timed).map(|text| (time, position, text)));
     }
     let calls = if full { (0..run.calls.len()).collect() } else { listed_calls(trace) };
     for (index, call) in calls.iter().map(|index| (index, &run.calls[*index])) {

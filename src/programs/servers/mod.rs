@@ -23,6 +23,8 @@
 //! - A TCP sender blocks when 128 KiB are unacknowledged. A write of up to 1,448 bytes stays whole.
 //!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
 //!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.
+//! - With faults that are aimed at points, the clients start 0.2 s after all servers are ready.
+//!   `harness::aim` has the chances and the lengths of those faults.
 //! - A server with `on-exit = "restart"` starts again after a second.
 //! - A final call is repeated each second until the `step-timeout`. A client that is still busy is
 //!   restarted for it, unless it is self-checking. A client with its own history has until 10
@@ -140,6 +142,9 @@ impl Test {
             None if trace.run.ends_with_exit_of(node) => trace.run.end.saturating_sub(1),
             None => trace.run.end,
         };
+        if time > trace.run.end + MILLISECOND {
+            return Err(format!("the run ends at {}", time::shown(trace.run.end)));
+        }
         let path = folder.join(format!("{}-{name}.core", self.cluster.source.name()));
         std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
         let program = simulation::write_core(self, (commands, &trace.plan), (node, time), &path)?;

@@ -47,6 +47,12 @@ pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
             let seconds = value.strip_suffix('s').unwrap_or(value).parse();
             file.recovery = Some(seconds.map_err(|_| takes("a number of seconds"))?);
         }
+        targets::SPARED_POINTS => {
+            // The name of a point has commas of its own.
+            let list = value.replace(", after ", " after ").replace(", in its ", "\n in its ");
+            let points = items(&list).into_iter().map(|point| point.replace('\n', ","));
+            file.faults.insert(targets::SPARED_POINTS.to_owned(), points.collect());
+        }
         name if targets::SETTINGS.contains(&name) => {
             file.faults.insert(name.to_owned(), items(value));
         }

@@ -63,7 +63,7 @@ fn folded(lines: &[&LogLine], count: usize, when: &str) -> String {
 fn marks(cluster: &Cluster, trace: &Trace, node: usize) -> Vec<LogLine> {
     let events = trace.run.events.iter().filter(|it| it.event.nodes().contains(&node));
     let mark = |timed: &TimedEvent| {
-        let text = format!("=== {} ===", listing::event(cluster, &timed.event)?);
+        let text = format!("=== {} ===", listing::event(cluster, timed)?);
         Some(LogLine { time: timed.timestamp.time, node, text })
     };
     events.filter_map(mark).collect()

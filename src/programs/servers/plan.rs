@@ -8,10 +8,12 @@ use serde_json::Value;
 use super::cluster::{Cluster, Role};
 use super::faults::{self, Fault};
 use super::workload::Workload;
+use crate::harness::aim::{Aims, Scope};
 use crate::harness::plan::{self, Period, PlannedFault};
+use crate::harness::points::Pattern;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
 use crate::harness::random::Random;
-use crate::harness::settings::{SECONDS_MAX, Settings};
+use crate::harness::settings::{Nemesis, SECONDS_MAX, Settings};
 use crate::harness::time::{self, MILLISECOND, Time};
 
 /// On average, one in `BURST_ONE_IN` calls begins a burst of simultaneous calls.
@@ -52,6 +54,8 @@ pub struct Plan {
     /// call, and the call is left out if no client is idle.
     pub pins_clients: bool,
     pub faults: Vec<PlannedFault<Fault>>,
+    #[serde(default, skip_serializing_if = "Aims::is_off")]
+    pub aims: Aims,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub preemptions: Vec<PlannedPreemption>,
     /// The mean latency of packets, unless it is that of the settings.
@@ -73,12 +77,40 @@ fn form_bursts(mut calls: &mut [PlannedCall], cluster: &Cluster, seed: u64) {
 }
 
 impl Plan {
-    /// A plan without calls and faults, and with another seed. Its run has only the final calls.
-    pub fn without_load(&self) -> Plan {
-        let (seed, clients) = (self.seed.wrapping_add(1), self.clients.clone());
-        let (calls, faults, preemptions) = Default::default();
-        let (duration, is_cut, pins_clients) = (0, false, true);
-        Plan { seed, clients, duration, is_cut, calls, pins_clients, faults, preemptions, ..*self }
+    /// A plan without calls and faults, and with this `seed`. Its run has only the final calls.
+    pub fn without_load(&self, seed: u64) -> Plan {
+        Plan {
+            seed,
+            clients: self.clients.clone(),
+            duration: 0,
+            is_cut: false,
+            calls: Vec::new(),
+            pins_clients: true,
+            faults: Vec::new(),
+            aims: Aims::default(),
+            preemptions: Vec::new(),
+            latency: self.latency,
+        }
+    }
+
+    /// The kind of each random fault, and of each listed fault at a point.
+    pub fn kinds_of_faults(&self) -> impl Iterator<Item = Nemesis> {
+        let random = self.faults.iter().map(|planned| planned.fault.kind());
+        random.chain(self.aims.faults.iter().map(|fault| fault.effect.kind()))
+    }
+
+    /// What the aimed faults of this plan depend on.
+    pub fn scope(&self, cluster: &Cluster, settings: &Settings) -> Scope {
+        let period = |it: &PlannedFault<Fault>| it.begin..it.end.unwrap_or(self.duration);
+        Scope {
+            settings: settings.clone(),
+            seed: self.seed,
+            nodes: cluster.targets.restarted_nodes(),
+            spared: cluster.targets.spared_points.clone(),
+            duration: self.duration,
+            call_times: self.calls.iter().map(|call| call.time).collect(),
+            random_faults: self.faults.iter().map(|it| (it.fault.kind(), period(it))).collect(),
+        }
     }
 
     /// Adds the preemptions that come with each call. `points` has the preemption points of each
@@ -132,6 +164,12 @@ impl Plan {
         form_bursts(&mut calls, cluster, seed);
         let latency =
             cluster.latencies.get(Random::new(seed, "latency").index(cluster.latencies.len()));
+        let (mut faults, targets) =
+            (faults::draw(cluster, settings, seed, duration), &cluster.targets);
+        let aims = match targets.spared_points.iter().any(Pattern::is_all) {
+            true => Aims::default(),
+            false => Aims::of_seed(settings, (seed, targets.nodes.len()), &mut faults, Fault::kind),
+        };
         Plan {
             seed,
             clients: cluster.clients().collect(),
@@ -139,7 +177,8 @@ impl Plan {
             is_cut: false,
             calls,
             pins_clients: false,
-            faults: faults::draw(cluster, settings, seed, duration),
+            faults,
+            aims,
             preemptions: Vec::new(),
             latency: latency
                 .filter(|_| settings.latency == 0)
@@ -165,6 +204,7 @@ impl Plan {
             && self.clients.iter().all(|client| cluster.clients().contains(client))
             && self.calls.iter().all(is_valid_call)
             && self.faults.iter().all(is_valid_fault)
+            && self.aims.is_valid(cluster.clients().end, self.duration)
             && self
                 .preemptions
                 .iter()
@@ -182,6 +222,7 @@ impl plan::Plan for Plan {
         let mut times = BTreeSet::from([0, self.duration]);
         times.extend(self.calls.iter().map(|call| call.time));
         times.extend(self.faults.iter().flat_map(PlannedFault::times));
+        times.extend(self.aims.times());
         times.extend(self.preemptions.iter().map(|preemption| preemption.time));
         times
     }
@@ -190,6 +231,7 @@ impl plan::Plan for Plan {
         period.remove_from_events(&mut self.calls, |call| &mut call.time);
         period.remove_from_events(&mut self.preemptions, |preemption| &mut preemption.time);
         period.remove_from_faults(&mut self.faults);
+        self.aims.remove_time(period);
         self.duration = period.moved(self.duration);
     }
 }

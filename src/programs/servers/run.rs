@@ -12,6 +12,8 @@ use super::closures::Panic;
 use super::cluster::{Cluster, Role};
 use super::faults::Fault;
 use super::traffic::Traffic;
+use crate::harness::aim::Hit;
+use crate::harness::points::RunPoints;
 use crate::harness::time::Time;
 use crate::harness::verdict::Outcome;
 
@@ -104,6 +106,9 @@ pub struct TimedEvent {
     #[serde(rename = "moment")]
     pub timestamp: Timestamp,
     pub event: Event,
+    /// Where the fault that begins has struck, if it was aimed at a point of its node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hit: Option<Box<Hit>>,
 }
 
 /// A line of a node's log.
@@ -142,6 +147,9 @@ pub struct Run {
     /// The servers that no successful call has reached after their last restart.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<usize>,
+    /// Whether no client has heard from any server since that server's last start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub are_servers_unheard: bool,
     /// The servers that still run at the end, although a fault has sent them a signal to stop.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unstopped: Vec<usize>,
@@ -162,6 +170,9 @@ pub struct Run {
     /// whether each has been tested.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: BTreeMap<String, bool>,
+    /// The crash points that the nodes have reached.
+    #[serde(skip)]
+    pub points: RunPoints,
     #[serde(skip)]
     pub traffic: Traffic,
     /// The number of packets that the nodes have sent.

@@ -71,6 +71,11 @@ impl Test {
                 preemption.skips = random.below(2 * u64::from(preemption.skips) + 1) as u32;
             }
         }
+        // After an edit, other calls may precede that of a crash point.
+        for fault in plan.aims.faults.iter_mut().filter(|_| number % 4 == 3) {
+            fault.point.after = None;
+            fault.skips = random.below(2 * u64::from(fault.skips) + 2) as u32;
+        }
         Ok(plan)
     }
 

@@ -8,24 +8,21 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use seedbed_supervisor::Failure;
-use seedbed_supervisor::local::{Devices, LocalProcess, OutsideFiles, Tracer, with_tracer};
+use seedbed_supervisor::local::{Devices, OutsideFiles, Tracer, with_tracer};
 use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
-use seedbed_support::interrupt::interrupted;
 
 use super::cluster::Cluster;
 use super::host::{self, Commands, Prepared};
 use super::revision::Revision;
 use crate::harness::limits::Limits;
+use crate::harness::one_shot::{Patience, run_to_exit};
 use crate::harness::scratch;
-use crate::harness::time::{NANOSECONDS, SECOND};
 
-/// The simulated seconds that a setup may take.
-const SECONDS_MAX: u64 = 600;
+/// For how long a setup may run.
+const PATIENCE: Patience = Patience { seconds: 600, steps: u64::MAX };
 /// The nanoseconds by which the wall clock of a setup is ahead.
 const CLOCK_OFFSET: i64 = -2 * 86_400 * 1_000_000_000;
-/// The bytes of a setup's output that are kept for the message of an error.
-const LOG_MAX: usize = 100_000;
 
 /// Runs the setups of all nodes; `None` if no node has one.
 pub fn run_all(
@@ -86,32 +83,11 @@ impl Setup<'_> {
         };
         let mut process = self.tracer.spawn_with(&launch, devices).map_err(cannot_start)?;
         process.set_clock_offset(CLOCK_OFFSET);
-        run_to_exit(&mut process, &interface).map(|()| namespace.inputs())
+        let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |_| Ok(()))
+            .map_err(|why| format!("is {why}"))?;
+        match ending.failure {
+            Some(Failure::Exited(0)) => Ok(namespace.inputs()),
+            _ => Err(ending.explanation()),
+        }
     }
-}
-
-/// Steps `process` until it exits with 0. The error completes a sentence about the process.
-fn run_to_exit(process: &mut LocalProcess, interface: &Interface) -> Result<(), String> {
-    let (mut now, mut log) = (0, String::new());
-    while !interrupted() {
-        interface.advance_to(now);
-        let output = process.step(now);
-        interface.take_sent();
-        log.extend(output.stdout.iter().flat_map(|line| [line, "\n"]).chain([&*output.stderr]));
-        log.drain(..log.floor_char_boundary(log.len().saturating_sub(LOG_MAX)));
-        let next = output.wake.into_iter().chain(interface.next_timer()).min();
-        let how =
-            match (&output.failure, next.filter(|it| *it < SECONDS_MAX * SECOND * NANOSECONDS)) {
-                (Some(Failure::Exited(0)), _) => return Ok(()),
-                (Some(failure), _) => failure.to_string(),
-                (None, Some(next)) => {
-                    now = next;
-                    continue;
-                }
-                (None, None) => format!("does not exit within {SECONDS_MAX} s"),
-            };
-        let denials = host::denials(output.denials.iter().map(|denial| &denial.what));
-        return Err(format!("{how}. {denials}{}", host::log_tail(&Vec::from_iter(log.lines()))));
-    }
-    Err("is interrupted".to_owned())
 }

@@ -1,8 +1,10 @@
 //! How a cluster's run is shown: as text, and as a page with timelines and logs.
 
 use super::file::FileSystem;
+use super::plan::Plan;
 use super::run::Run;
 use super::{Test, Trace, listing, page};
+use crate::harness::aim::Aims;
 use crate::harness::campaign::Campaign;
 use crate::harness::settings::Nemesis;
 use crate::harness::show::{Selection, Show, explanation};
@@ -42,6 +44,10 @@ impl Show for Test {
             .then(Vec::new)
     }
 
+    fn aims(plan: &mut Plan) -> &mut Aims {
+        &mut plan.aims
+    }
+
     fn advice(&self, trace: &Trace) -> Option<String> {
         if self.origin.is_some() {
             // The advice names options of the command line.
@@ -49,7 +55,7 @@ impl Show for Test {
         } else if trace.property() == Some(WITHIN_LIMITS) {
             return Some("`--memory` and `--cpu-limit` set the limits".to_owned());
         }
-        let loses_power = trace.plan.faults.iter().any(|it| it.fault.kind() == Nemesis::PowerLoss);
+        let loses_power = trace.plan.kinds_of_faults().any(|kind| kind == Nemesis::PowerLoss);
         (loses_power && self.cluster.file_system == FileSystem::Posix).then(|| {
             let advice = "`--set file-system=journaled` tries one that is closer to ext4";
             format!("the file system keeps only what POSIX promises: {advice}")

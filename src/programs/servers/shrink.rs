@@ -21,7 +21,7 @@ impl Shrink for Test {
     fn size(Trace { plan, run, .. }: &Trace) -> Size {
         let mut size = Size::from([
             (Measure::Calls, run.calls.len()),
-            (Measure::Faults, plan.faults.len()),
+            (Measure::Faults, plan.faults.len() + plan.aims.faults.len()),
             (Measure::Clients, plan.clients.len()),
             (Measure::Microseconds, run.end as usize),
         ]);
@@ -41,7 +41,11 @@ impl Shrink for Test {
 
     fn run_passes(shrinker: &mut Shrinker<'_>) {
         let parts = |plan: &Plan| {
-            plan.faults.len() + plan.clients.len() + plan.calls.len() + plan.preemptions.len()
+            plan.faults.len()
+                + plan.aims.faults.len()
+                + plan.clients.len()
+                + plan.calls.len()
+                + plan.preemptions.len()
         };
         let seed = shrinker.best.plan.seed;
         cut_after_violation(shrinker);
@@ -50,6 +54,8 @@ impl Shrink for Test {
         loop {
             let (earlier, variants) = (parts(&shrinker.best.plan), variants(&shrinker.best.plan));
             shrinker.leave_out(|plan| &mut plan.faults, &[]);
+            shrinker.leave_out(|plan| &mut plan.aims.faults, &[]);
+            shrinker.try_changes(1, &[], &|plan, _| plan.aims.spare_companions());
             shrinker.leave_out(|plan| &mut plan.preemptions, &[]);
             shrinker.leave_out(|plan| &mut plan.calls, &variants);
             remove_clients(shrinker);

@@ -4,6 +4,7 @@
 //! their calls while faults come and go. The servers get time to recover, and the clients make
 //! their final calls.
 
+mod aimed;
 mod clients;
 mod contacts;
 mod core_file;
@@ -38,9 +39,11 @@ use super::recovery::{self, CLIENT_STARTUP, Outage};
 use super::revision::Revision;
 use super::run::{Event, Run, TimedEvent, Timestamp};
 use super::tasks::TaskId;
+use crate::harness::aim::Aimer;
 use crate::harness::outside::Outside;
 use crate::harness::queue::{Due, EventQueue};
 use crate::harness::scratch;
+use crate::harness::settings::Nemesis;
 use crate::harness::test::Execution;
 use crate::harness::time::{MILLISECOND, SECOND, Time};
 use crate::harness::verdict::Stop;
@@ -88,6 +91,8 @@ enum Pending {
     ReadyTimeout {
         node: usize,
     },
+    /// All servers are ready, and have had time to end their first boot.
+    EndOfBoot,
     /// A node's processes take a step.
     Wake {
         node: usize,
@@ -112,7 +117,8 @@ enum Pending {
     FaultBegins {
         index: usize,
     },
-    /// The fault with the index `index` in the plan ends.
+    /// The fault with the index `index` ends. The indices of the faults that are aimed at points
+    /// follow those of the plan.
     FaultEnds {
         index: usize,
     },
@@ -164,9 +170,14 @@ struct Simulation<'a> {
     links: Links<'a>,
     contacts: Contacts,
     outside: OutsideFiles,
-    /// The faults that are present, in the order in which they began, each with its index in the
-    /// plan. An aimed fault has its target.
+    /// The faults that are present, in the order in which they began, each with its index. A
+    /// fault at the leader has its target.
     faults: Vec<(usize, Fault)>,
+    aimer: Aimer,
+    /// The index of the next fault that is aimed at a point.
+    next_aimed_index: usize,
+    /// The scheduled event at which the first boot ends, while all servers are ready.
+    end_of_boot: Option<Due>,
     undos: Undos,
     /// In the coverage run, the coverage of each program, by the `group` of its nodes.
     coverage: BTreeMap<usize, Coverage>,
@@ -198,10 +209,22 @@ struct Simulation<'a> {
 /// Executes a plan. No process and no folder is left when this returns.
 pub fn execute(test: &Test, commands: &Commands, plan: &Plan) -> Result<Execution<Test>, String> {
     let (mut execution, outages) = simulate(test, commands, plan, test.cluster.recovery)?;
+    let has_load = execution.run.events.iter().any(|timed| timed.event == Event::LoadBegins);
+    // A server that fails after a fault in its first boot may be unable to start at all.
+    if !has_load
+        && matches!(execution.stop, Some(Stop::Violated(_)))
+        && !execution.plan.aims.faults.is_empty()
+    {
+        let (control, _) = simulate(test, commands, &plan.without_load(plan.seed), 0)?;
+        execution.work += control.work;
+        execution.stop =
+            control.stop.filter(|it| matches!(it, Stop::Unusable(_))).or(execution.stop);
+    }
     let mut outage = outages.iter().find(|outage| outage.was_served);
     // A client that was never served may be wrong itself. A run without load and faults tells.
     if outage.is_none() && !execution.run.unserved.is_empty() && !outages.is_empty() {
-        let (control, _) = simulate(test, commands, &plan.without_load(), 0)?;
+        let (control, _) =
+            simulate(test, commands, &plan.without_load(plan.seed.wrapping_add(1)), 0)?;
         execution.work += control.work;
         let is_served = |outage: &&Outage| {
             let failed = &execution.run.calls[outage.call];
@@ -275,6 +298,9 @@ impl<'a> Simulation<'a> {
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
+            aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings)),
+            next_aimed_index: plan.faults.len(),
+            end_of_boot: None,
             undos: Undos::default(),
             coverage: BTreeMap::new(),
             logged_leader: None,
@@ -331,6 +357,7 @@ impl<'a> Simulation<'a> {
         match pending {
             Pending::Start { node } => self.start(node)?,
             Pending::ReadyTimeout { node } => self.check_readiness(node)?,
+            Pending::EndOfBoot => self.end_first_boot()?,
             Pending::Wake { node } => self.step(node)?,
             Pending::Timer { node } => self.serve_interface(node, None),
             Pending::Arrival { node, packet } => self.serve_interface(node, Some(packet)),
@@ -368,6 +395,7 @@ impl<'a> Simulation<'a> {
         self.phase = Phase::Load;
         let (plan, origin) = (self.plan, (self.now + CLIENT_STARTUP).next_multiple_of(MILLISECOND));
         self.run.origin = origin;
+        self.aimer.note_load(origin);
         self.record(Event::LoadBegins);
         self.note_servers_on_loopback();
         for client in &plan.clients {
@@ -466,6 +494,7 @@ impl<'a> Simulation<'a> {
         }
         if self.test.revision >= Revision::Recovery {
             self.run.unreached = self.unreached_servers();
+            self.run.are_servers_unheard = self.are_servers_unheard();
             let servers = self.cluster.servers();
             self.run.unstopped = servers.filter(|it| self.machines[*it].is_asked_to_stop).collect();
         }
@@ -473,7 +502,8 @@ impl<'a> Simulation<'a> {
             self.flush_log(node);
             let machine = &self.machines[node];
             inputs.extend(machine.namespace.inputs());
-            for way in machine.disk.uncovered() {
+            let loses_power = self.test.settings.nemesis.contains(&Nemesis::PowerLoss);
+            for way in machine.disk.uncovered().into_iter().filter(|_| loses_power) {
                 if !matches!(&way, Uncovered::OutsideFolder(path) if host::is_in_memory(path)) {
                     way.add_to(&mut self.run.uncovered);
                 }
@@ -482,7 +512,9 @@ impl<'a> Simulation<'a> {
         inputs.retain(|path| !path.starts_with(folder));
         self.run.end = self.now;
         self.run.digest = format!("{:016x}", self.digest.finish());
-        let plan = Plan { calls: self.made, pins_clients: true, ..self.plan.clone() };
+        let aims;
+        (aims, self.run.points.0) = self.aimer.finish();
+        let plan = Plan { calls: self.made, pins_clients: true, aims, ..self.plan.clone() };
         Execution { plan, run: self.run, stop, inputs, outside, work: self.work }
     }
 
@@ -498,6 +530,6 @@ impl<'a> Simulation<'a> {
 
     fn record(&mut self, event: Event) {
         let timestamp = self.next_timestamp();
-        self.run.events.push(TimedEvent { timestamp, event });
+        self.run.events.push(TimedEvent { timestamp, event, hit: None });
     }
 }

@@ -11,6 +11,7 @@ use super::cluster::{Cluster, Role};
 use super::host::{self, Commands};
 use super::run::Event;
 use super::{Test, Trace};
+use crate::harness::aim::NO_DISK_ERROR;
 use crate::harness::limits::Limits;
 use crate::harness::settings::{Nemesis, Settings, name_of};
 use crate::harness::shard::Divide;
@@ -91,9 +92,12 @@ pub struct Statistics {
     /// For the message of each assertion, the number of runs with a verdict that have tested it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     assertions: BTreeMap<String, u64>,
-    /// The servers that have exited by themselves, and the clients that have left their steps.
+    /// The servers that have exited by themselves.
     #[serde(default)]
     exited: ByNode,
+    /// The clients that have exited before their last step.
+    #[serde(default)]
+    left: ByNode,
     /// The servers that have exited cleanly during a fault of the user.
     #[serde(default)]
     stopped: ByNode,
@@ -131,6 +135,7 @@ impl totals::Statistics for Statistics {
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         self.exited.add(next.exited);
+        self.left.add(next.left);
         self.stopped.add(next.stopped);
         self.unreached.add(next.unreached);
         self.unstopped.add(next.unstopped);
@@ -184,9 +189,8 @@ impl Summarize for Test {
             is_coverage_partial: plan.preemptions.iter().any(|it| it.preemption.site.is_some())
                 && self.covered(commands).is_ok_and(|covered| covered.is_partial),
             preemptions: run.preemptions().count() as u64,
-            exited: of_run(
-                &mut exits().filter(|it| matches!(role(it), Role::Server(_) | Role::Client)),
-            ),
+            exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
+            left: of_run(&mut exits().filter(|it| matches!(role(it), Role::Client))),
             failed_tasks: of_run(&mut exits().filter(|it| matches!(role(it), Role::Tasks))),
             stopped: of_run(&mut events().filter(is_stop).flat_map(Event::nodes)),
             unreached: of_run(&mut run.unreached.iter().copied()),
@@ -204,6 +208,7 @@ impl Summarize for Test {
         };
         run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
         run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
+        totals.count_points(&run.points.0);
         for (message, is_tested) in &run.assertions {
             let runs = totals.evaluated * u64::from(*is_tested);
             totals.statistics.assertions.insert(message.clone(), runs);
@@ -255,6 +260,7 @@ impl Summarize for Test {
             Some(Nemesis::Command) => {
                 "no `[[fault]]` is tested: none exits with 0 before a call that succeeds".to_owned()
             }
+            Some(Nemesis::DiskError) => NO_DISK_ERROR.to_owned(),
             kind => format!(
                 "no {} is tested: none hits a node or a packet before a call that succeeds. Only \
                  `faulty-links` or `beside` exposes the link of a client",
@@ -271,7 +277,9 @@ impl Summarize for Test {
              those shards again",
             counted(old, "run")
         );
-        Vec::from_iter((old > 0).then_some(warning))
+        let left =
+            totals.statistics.left.notes(|name| format!("{name} has exited before its last step"));
+        (old > 0).then_some(warning).into_iter().chain(left).collect()
     }
 
     fn notes(summary: &Summary) -> Vec<String> {
@@ -328,6 +336,7 @@ impl Summarize for Test {
         let at_leader = (aimed > 0).then(|| format!("{aimed} aimed at the leader"));
         let faults = Vec::from_iter(faults.chain(at_leader));
         lines.extend((!faults.is_empty()).then(|| format!("faults: {}", faults.join(", "))));
+        lines.extend(totals.points.line());
         if unsynced > 0 {
             let unsynced = counted(unsynced, "unsynced operation");
             lines.push(format!("power losses undo {undone} of {unsynced}"));
@@ -357,6 +366,7 @@ impl Summarize for Test {
             "undone_operations": totals.statistics.undone,
             "aimed_at_leader": totals.statistics.aimed,
             "exited": totals.statistics.exited,
+            "left": totals.statistics.left,
             "stopped": totals.statistics.stopped,
             "unreached": totals.statistics.unreached,
             "unstopped": totals.statistics.unstopped,

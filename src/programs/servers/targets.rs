@@ -4,9 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_support::spelling::hint;
 
+use crate::harness::points::Pattern;
+
 /// The keys of the table `[faults]` of a cluster file, which `--set` may also change.
-pub const SETTINGS: [&str; 5] =
-    ["faulty-nodes", "spared-nodes", "faulty-links", "spared-links", "crash-stop"];
+pub const SETTINGS: [&str; 6] =
+    ["faulty-nodes", "spared-nodes", "faulty-links", "spared-links", "crash-stop", SPARED_POINTS];
+
+/// The key of `[faults]` for the points at which no fault strikes.
+pub const SPARED_POINTS: &str = "spared-points";
 
 /// A directed link: the index of the node that sends, and that of the node that receives.
 pub type Link = [usize; 2];
@@ -19,6 +24,8 @@ pub struct Targets {
     pub crash_stop: Vec<usize>,
     /// The nodes that the settings name as faulty, or as the end of a faulty link.
     pub named: BTreeSet<usize>,
+    /// The points at which no aimed fault strikes.
+    pub spared_points: Vec<Pattern>,
     /// The only links that may fail; `None` if the settings name none, so that any link may.
     faulty_links: Option<Vec<Link>>,
     /// The links that never fail.
@@ -75,13 +82,21 @@ impl Targets {
         let spared = nodes("spared-nodes")?.unwrap_or_default();
         let is_faulty =
             |node: &usize| faulty.as_ref().map_or(*node < servers, |it| it.contains(node));
+        let points = settings.get(SPARED_POINTS).into_iter().flatten();
+        let spared_points: Result<_, _> = points.map(|text| Pattern::parse(text)).collect();
         Ok(Targets {
+            spared_points: spared_points.map_err(|why| format!("`{SPARED_POINTS}`: {why}"))?,
             nodes: (0..names.len()).filter(|it| is_faulty(it) && !spared.contains(it)).collect(),
             crash_stop: nodes("crash-stop")?.unwrap_or_default(),
             named,
             faulty_links,
             spared_links: links("spared-links")?.unwrap_or_default(),
         })
+    }
+
+    /// The nodes that aimed faults may hit. Such a fault always ends with a restart.
+    pub fn restarted_nodes(&self) -> Vec<usize> {
+        self.nodes.iter().copied().filter(|node| !self.crash_stop.contains(node)).collect()
     }
 
     pub fn may_fail(&self, link: Link) -> bool {

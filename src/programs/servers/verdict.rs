@@ -139,6 +139,11 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
             format!("the final {} of {} fails", call.function(), test.cluster.name_of(call.client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
+    // The judge of an object's history has its own rules of evidence.
+    if run.are_servers_unheard && test.cluster.object.is_none() {
+        let reason = "calls succeed, but no server has answered a client since its last start";
+        return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
+    }
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();
     let mut functions = BTreeSet::from_iter(of_workload);
     functions.extend(run.calls.iter().map(Call::function));

@@ -9,12 +9,17 @@ pub fn main(bug: &str) -> io::Result<()> {
     let saved = fs::read("set").ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
     let mut set: Vec<Value> = saved.unwrap_or_default();
     // After a crash, the file may be only in the page cache.
-    sync(".", bug != "no-folder-sync")?;
+    let is_broken = match sync(".", bug != "no-folder-sync") {
+        Err(_) if bug == "refuses-init" => true,
+        result => result.map(|()| false)?,
+    };
     for line in io::stdin().lines() {
         let message: Value = serde_json::from_str(&line?)?;
         let (request, kind) = (&message["body"], message["body"]["type"].as_str().unwrap());
         let mut body = json!({ "type": format!("{kind}_ok"), "in_reply_to": request["msg_id"] });
-        if kind == "add" {
+        if is_broken {
+            (body["type"], body["code"]) = (json!("error"), json!(11));
+        } else if kind == "add" {
             set.push(request["element"].clone());
             save(&set, bug)?;
         } else if kind == "read" {
@@ -28,6 +33,11 @@ pub fn main(bug: &str) -> io::Result<()> {
 fn save(set: &[Value], bug: &str) -> io::Result<()> {
     if bug == "writes-outside" {
         fs::write("../outside", "text")?;
+    }
+    if bug == "in-place" {
+        return fs::write("set", json!(set).to_string());
+    } else if bug == "ignores-errors" {
+        return save(set, "none").or(Ok(()));
     }
     fs::write("new", json!(set).to_string())?;
     sync("new", bug != "no-file-sync")?;

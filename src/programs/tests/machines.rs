@@ -108,8 +108,10 @@ fn a_file_that_a_power_loss_brings_back_has_its_metadata() {
                   if test -e d/f; then echo back; test \"$(state)\" = \"$(cat state)\"; \
                   else echo >d/f; chown 1 d/f || :; state >state; sync; fi; rm d/f";
     let folder = with_file(&store_after(script, ""));
+    // The script itself does not survive a power loss between two of its commands.
+    let options = "--nemesis power-loss --rate 100 --set spared-points=first-boot,recovery";
     let is_back = |seed| {
-        let test = format!("test c.toml --seeds {seed} --full --nemesis power-loss --rate 100");
+        let test = format!("test c.toml --seeds {seed} --full {options}");
         folder.expect(&test, 0, "no violation").contains("s1 | back")
     };
     assert!((0..10).any(is_back));

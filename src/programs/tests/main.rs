@@ -10,10 +10,12 @@ macro_rules! trials {
     };
 }
 
+mod aimed;
 mod bad_clusters;
 mod bad_input;
 mod clusters;
 mod common;
+mod crash;
 mod durable_node;
 mod faults;
 mod findings;
@@ -62,9 +64,11 @@ fn main() -> ExitCode {
         return seedbed::cli::main_with_extension([], &[], seedbed_programs::extension());
     }
     let modules = [
+        aimed::all,
         bad_clusters::all,
         bad_input::all,
         clusters::all,
+        crash::all,
         faults::all,
         findings::all,
         harness::all,

@@ -269,7 +269,8 @@ impl Node<'_> {
                 if self.bug == "counts-copies" { self.count().to_string() } else { name.clone() };
             let known = &mut self.state.lock().unwrap().updates;
             if known.insert(name, value.clone()).is_none() {
-                std::fs::write(FILE, json!(known).to_string()).unwrap();
+                std::fs::write("new", json!(known).to_string()).unwrap();
+                std::fs::rename("new", FILE).unwrap();
             }
         }
     }

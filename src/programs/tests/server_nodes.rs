@@ -1,5 +1,6 @@
 //! The programs of the clusters in tests: a server for every object, a cache, and their clients.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{File, Permissions};
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
@@ -13,6 +14,11 @@ use nix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 
 const PORT: u16 = 7000;
+
+thread_local! {
+    /// The entry that a store with the bug `answers-first` has yet to write to its log.
+    static UNLOGGED: Cell<String> = const { Cell::new(String::new()) };
+}
 
 /// Runs the program that the arguments name.
 pub fn main(arguments: &[String]) {
@@ -123,6 +129,9 @@ fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
             && let Some(result) = serde_json::from_str(&line).ok().and_then(|call| answer(&call))
         {
             let _ = stream.write_all(format!("{result}\n").as_bytes());
+            if let entry @ [_, ..] = UNLOGGED.take().as_bytes() {
+                File::options().append(true).open("log").unwrap().write_all(entry).unwrap();
+            }
         }
     }
 }
@@ -139,8 +148,23 @@ fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
 /// - `needs-init`: it answers nothing before the call `init`.
 /// - `loopback`: it listens only on 127.0.0.1.
 /// - `reads-once`: it takes one `read` for a whole call.
+/// - `answers-first`: it logs a call after its answer.
+/// - `repeats-sync`: it repeats a sync that has failed, and then answers.
+/// - `fragile-boot`: it does not start if its file `id` is empty, which it writes in its first
+///   boot.
+/// - `fragile-recovery`: after a restart, it empties its log and writes it again.
+/// - `fragile`: it has the last two bugs.
 fn store(object: &str, syncs: bool, bug: &str) {
     let is_late = bug == "starts-late" && std::fs::exists("log").unwrap();
+    if matches!(bug, "fragile-boot" | "fragile") {
+        match std::fs::read("id") {
+            Ok(id) => assert!(!id.is_empty(), "the id is missing"),
+            Err(_) => std::fs::write("id", "1").unwrap(),
+        }
+    }
+    if let ("fragile-recovery" | "fragile", Ok(calls)) = (bug, std::fs::read("log")) {
+        std::fs::write("log", calls).unwrap();
+    }
     let mut log = File::options().create(true).append(true).open("log").unwrap();
     let mut state = State::default();
     for line in std::fs::read_to_string("log").unwrap().lines() {
@@ -167,9 +191,15 @@ fn store(object: &str, syncs: bool, bug: &str) {
             return Some(call["value"].clone());
         }
         // The first line end sets the call apart from one that was torn.
-        log.write_all(format!("\n{call}\n").as_bytes()).unwrap();
-        if syncs {
-            log.sync_data().unwrap();
+        let entry = format!("\n{call}\n");
+        if bug == "answers-first" {
+            UNLOGGED.set(entry);
+        } else {
+            log.write_all(entry.as_bytes()).unwrap();
+        }
+        while syncs && let Err(error) = log.sync_data() {
+            assert_eq!(bug, "repeats-sync", "{error}");
+            std::thread::sleep(Duration::from_millis(20));
         }
         if bug == "forgets" && state.values.len() > 8 {
             let oldest = state.values.keys().min_by_key(|key| (key.len(), *key)).unwrap().clone();

@@ -58,9 +58,10 @@ fn a_step_runs_between_the_start_and_the_load() {
     with_step("sleep 9").expect("test c.toml --seeds 0", 2, "does not exit within 5 s");
 }
 
-/// The servers that the crashes of a run hit, in their order.
+/// The servers that the random crashes of a run hit, in their order.
 fn crashed(folder: &Folder) -> Vec<String> {
-    let test = "test c.toml --seeds 0 --nemesis crash --time-limit 4 --repeat 1 --full";
+    let test = "test c.toml --seeds 0 --nemesis crash --time-limit 4 --repeat 1 --full \
+                --set spared-points=all";
     let printed = folder.expect(test, 0, "no violation");
     let names =
         printed.lines().filter_map(|line| line.split(" crashes").next().filter(|it| *it != line));

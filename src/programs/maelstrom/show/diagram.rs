@@ -127,6 +127,7 @@ fn row(run: &Run, lanes: &Lanes, number: usize, step: &Step) -> Row {
             (Kind::Timer, lane)
         }
         Event::Timeout { .. } => (Kind::Fault, None),
+        Event::Exit => (Kind::Fault, lane),
         Event::FaultBegins(fault) => (Kind::Fault, fault.node()),
         Event::FaultEnds(fault) => (Kind::Recovery, fault.node()),
     };
@@ -188,7 +189,10 @@ fn add_faults(drawn: &mut ExternalRun, Trace { run, plan, .. }: &Trace) {
                     .blocked
                     .push(links.filter(|[from, to]| fault.blocks(nodes, *from, *to)).collect());
             }
-            Fault::Loss | Fault::Duplication | Fault::ClockOffset { .. } => {}
+            Fault::Loss
+            | Fault::Duplication
+            | Fault::ClockOffset { .. }
+            | Fault::DiskError { .. } => {}
         }
     }
 }

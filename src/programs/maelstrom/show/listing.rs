@@ -82,6 +82,8 @@ fn fault(fault: Fault, begins: bool, names: &Names) -> String {
         (Fault::Crash { .. }, true) => format!("{node} crashes"),
         (Fault::PowerLoss { .. }, true) => format!("{node} loses power"),
         (Fault::Crash { .. } | Fault::PowerLoss { .. }, false) => format!("{node} restarts"),
+        (Fault::DiskError { .. }, true) => format!("{node}'s disk fails"),
+        (Fault::DiskError { .. }, false) => format!("{node} is killed, and its disk works again"),
         (Fault::ClockOffset { milliseconds, .. }, _) => {
             let jump = f64::from(milliseconds) / if begins { 1e3 } else { -1e3 };
             format!("{node}'s clock jumps by {jump:+.3} s")
@@ -106,10 +108,13 @@ pub fn sentence(run: &Run, step: &Step) -> String {
         }
         Event::Timer => format!("{at}'s timer fires"),
         Event::Running => format!("{at} runs"),
+        Event::Exit => format!("{at} exits"),
         Event::Output => format!("{at} writes"),
         Event::FaultBegins(which) => {
             let loss = step.power_loss.as_ref().map(|loss| format!(": {loss}"));
-            fault(which, true, &run.names) + &loss.unwrap_or_default()
+            let aimed = step.hit.as_ref().zip(which.node());
+            let aimed = aimed.map(|(hit, node)| hit.sentence(&run.names.of_node(node)));
+            aimed.unwrap_or_else(|| fault(which, true, &run.names)) + &loss.unwrap_or_default()
         }
         Event::FaultEnds(which) => fault(which, false, &run.names),
         Event::FinalPhase => {

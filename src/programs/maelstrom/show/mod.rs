@@ -9,8 +9,10 @@ pub mod listing;
 use seedbed_support::plural::counted;
 
 use super::message::Address;
+use super::plan::Plan;
 use super::run::Run;
 use super::{Test, Trace, history, verdict};
+use crate::harness::aim::Aims;
 use crate::harness::campaign::Campaign;
 use crate::harness::judges::Judges;
 use crate::harness::settings::name_of;
@@ -58,6 +60,10 @@ impl Show for Test {
             (Verdict::Incomplete { .. }, _) | (_, Verdict::Vacuous { .. }) => Some(Vec::new()),
             _ => None,
         }
+    }
+
+    fn aims(plan: &mut Plan) -> &mut Aims {
+        &mut plan.aims
     }
 
     fn page(&self, trace: &Trace) -> String {

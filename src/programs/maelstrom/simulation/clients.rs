@@ -171,6 +171,15 @@ impl Simulation<'_> {
         }
     }
 
+    /// Lets the open calls at `node` time out now. An aimed fault mostly strikes during a call, and
+    /// a client that waited for its timeout would miss much of the load.
+    pub(super) fn time_out_calls_at(&mut self, node: usize) {
+        let clients = self.clients.iter().zip(&self.plan.client_nodes);
+        for call in clients.filter(|(_, at)| **at == node).filter_map(|(client, _)| client.open) {
+            self.queue.schedule(self.now + TURNAROUND, Pending::Timeout { call });
+        }
+    }
+
     fn end_call(&mut self, call: usize, outcome: Outcome, response: Option<MessageId>) {
         self.run.calls[call].end = Some(End { step: self.current_step(), outcome, response });
         let Call { client, ref request, .. } = self.run.calls[call];

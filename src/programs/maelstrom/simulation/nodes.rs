@@ -66,6 +66,8 @@ pub struct Node {
     status: Status,
     /// The scheduled event at which the node's setup times out.
     setup_timeout: Option<Due>,
+    /// Whether the node's disk has failed, in its last step or before.
+    pub has_disk_error: bool,
     /// The scheduled event at which the node runs next.
     pub wake: Option<Due>,
     /// When the node's own next timer is due. `wake` may be earlier or later, to make inputs
@@ -96,7 +98,7 @@ impl Node {
 
 impl Simulation<'_> {
     pub(super) fn boot(&mut self, node: usize) -> Progress {
-        let started = self.host.start(node, self.plan);
+        let started = self.host.start(node, self.plan, self.aimer.start(node));
         let name = self.run.names.of_node(node);
         started.map_err(|error| Stop::Unusable(format!("{name} can't be started: {error}")))?;
         self.work += BOOT_WORK;
@@ -140,6 +142,11 @@ impl Simulation<'_> {
         let description =
             format!("answers `{}` with {}", setup.name(), excerpt(&response.body, 200));
         if response.fields().kind() != format!("{}_ok", setup.name()) {
+            if self.nodes[node].has_disk_error {
+                // The node gets its setup again when the end of that fault restarts it.
+                self.queue.cancel(self.nodes[node].setup_timeout);
+                return Ok(());
+            }
             return Err(self.violation(INITIALIZES, node, &description));
         }
         // Maelstrom has no schema for `init_ok`.
@@ -149,6 +156,7 @@ impl Simulation<'_> {
             )?;
         }
         self.host.end_boot(node);
+        self.aimer.note_ready(node, self.now);
         if setup == Setup::Init && self.settings.workload == Workload::Broadcast {
             self.nodes[node].status = Status::Starting(Setup::Topology);
             self.queue.schedule(self.now, Pending::Topology { node });
@@ -252,7 +260,7 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    fn crash(&mut self, node: usize) {
+    pub(super) fn crash(&mut self, node: usize) {
         self.host.kill(node);
         let crashed = std::mem::take(&mut self.nodes[node]);
         self.queue.cancel(crashed.wake);
@@ -263,6 +271,12 @@ impl Simulation<'_> {
         let place = self.faults.iter().position(|present| *present == fault);
         self.faults.remove(place.expect("a fault begins before it ends"));
         self.unhit.retain(|kind| *kind != fault.kind(false));
+        if let Fault::DiskError { node } = fault {
+            self.end_disk_error(node)?;
+            self.record(None, Event::FaultEnds(fault));
+            let is_down = self.faults.iter().any(|it| it.stops_same_node(Fault::Crash { node }));
+            return if is_down { Ok(()) } else { self.boot(node) };
+        }
         // Of a crash and a power loss that overlap, only the later end is a step.
         if self.faults.iter().any(|other| other.stops_same_node(fault)) {
             return Ok(());
@@ -272,7 +286,10 @@ impl Simulation<'_> {
             Fault::Crash { node } | Fault::PowerLoss { node } => self.boot(node)?,
             Fault::Pause { node } => {
                 for Input { event, message } in std::mem::take(&mut self.nodes[node].inbox) {
-                    self.offer(node, event, message)?;
+                    // An aimed fault may have hit the node at an earlier message.
+                    if self.nodes[node].status != Status::Down {
+                        self.offer(node, event, message)?;
+                    }
                 }
                 self.wake(node)?;
             }

@@ -43,10 +43,8 @@ impl Simulation<'_> {
         self.run.steps[step].stderr += &output.stderr;
         self.run.steps[step].switches.append(&mut output.switches);
         let first_sent = self.run.steps[step].sent.len();
-        // The last words of a node that exits explain the exit, and need not be a message.
         if output.failure.is_some() && self.revision >= Revision::SignalFiles {
-            let last_words = output.stdout.pop_if(|line| self.parse(line).is_err());
-            self.run.steps[step].stderr.extend(last_words);
+            self.take_last_words(&mut output);
         }
         for line in &output.stdout {
             let message = self.parse(line).map_err(|why| {
@@ -82,6 +80,14 @@ impl Simulation<'_> {
             )));
         }
         Ok(())
+    }
+
+    /// Treats the last line of a node that exits as standard error, unless it is a message. Such a
+    /// line explains the exit.
+    pub(super) fn take_last_words(&mut self, output: &mut Output) {
+        let last_words = output.stdout.pop_if(|line| self.parse(line).is_err());
+        let step = self.current_step();
+        self.run.steps[step].stderr.extend(last_words);
     }
 
     /// Ends the run, because the process of `node` has ended with `failure`.

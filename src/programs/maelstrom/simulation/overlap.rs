@@ -94,11 +94,14 @@ impl Simulation<'_> {
     fn run_node(&mut self, node: usize, is_in_current_step: bool) -> Progress {
         let has_inputs = self.nodes[node].backlog.take().is_some_and(|backlog| backlog.inputs > 0);
         self.work += 1;
+        self.aimer.begin_step(self.now, true);
         let mut output = self.host.step(node, self.plan.nanoseconds(node, self.now));
+        let strikes = self.aimer.take_strikes();
         let has_written = !output.stdout.is_empty() || !output.stderr.is_empty();
         // A runtime may interrupt an idle spin a hundred times a second.
         let only_spins = output.switches.iter().all(|it| matches!(it, Switch::Spins { .. }));
-        let is_visible = has_written || !only_spins || output.failure.is_some();
+        let is_visible =
+            has_written || !only_spins || output.failure.is_some() || !strikes.is_empty();
         if !is_visible && !is_in_current_step {
             output.switches.clear();
         }
@@ -107,6 +110,6 @@ impl Simulation<'_> {
             let event = if has_inputs || is_resumed { Event::Running } else { Event::Timer };
             self.record(Some(Address::Node(node)), event);
         }
-        self.take_output(node, output)
+        self.take_output_and_strikes(node, output, strikes)
     }
 }

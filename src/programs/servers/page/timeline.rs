@@ -112,6 +112,7 @@ impl Timeline<'_> {
             Fault::Pause(_) => ("pause", 2.0),
             Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
             Fault::Command { .. } => ("pause", 0.0),
+            Fault::DiskError(_) => ("other", 0.0),
         };
         let description = fault.description(self.cluster);
         let title =
@@ -213,7 +214,7 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
                 if timeline.period.contains(&begin) =>
             {
                 let Some(top) = timeline.y(Some(*node)) else { continue };
-                let text = listing::event(cluster, &timed.event).unwrap_or_default();
+                let text = listing::event(cluster, timed).unwrap_or_default();
                 timeline.rectangle("core", &(begin..begin), [top, LANE], &text);
             }
             _ => {}

@@ -58,6 +58,17 @@ impl Simulation<'_> {
         self.cluster.servers().filter(is_unreached).collect()
     }
 
+    /// Whether the calls can't have tested the servers as they run now, because none has sent data
+    /// to a client since its last start.
+    pub(super) fn are_servers_unheard(&self) -> bool {
+        let is_answer = |([from, to], last): (&Link, &Option<Time>)| {
+            self.cluster.servers().contains(from)
+                && self.cluster.clients().contains(to)
+                && *last >= Some(self.machines[*from].started)
+        };
+        !self.cluster.servers().is_empty() && !self.contacts.last_data.iter().any(is_answer)
+    }
+
     /// Whether `client` has talked to a server that is down for good, while another client is
     /// served.
     pub(super) fn is_excused(&self, client: usize) -> bool {

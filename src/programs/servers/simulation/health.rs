@@ -4,12 +4,12 @@ use seedbed_supervisor::Failure;
 use seedbed_supervisor::local::{Denial, Denied};
 
 use super::{Pending, Phase, Progress, Simulation, Stop};
+use crate::harness::one_shot;
 use crate::harness::time::{self, SECOND, Time};
 use crate::harness::verdict::{STAYS_UP, Violation, WITHIN_LIMITS};
 use crate::servers::cluster::Role;
 use crate::servers::faults::Fault;
 use crate::servers::file::OnExit;
-use crate::servers::host;
 use crate::servers::revision::Revision;
 use crate::servers::run::Event;
 
@@ -104,6 +104,17 @@ impl Simulation<'_> {
             }
             return Ok(());
         }
+        // After a fault in its first boot, a server may no longer log the text of a fresh start.
+        let machine = &mut self.machines[node];
+        if self.aimer.has_struck()
+            && machine.starts > 1
+            && !std::mem::replace(&mut machine.has_logged_readiness, true)
+        {
+            self.note_readiness(node)?;
+            if self.machines[node].ready_timeout.is_none() {
+                return Ok(());
+            }
+        }
         let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
         let missing = self.missing_readiness(node).unwrap_or_else(|| "stay up".to_owned());
         let mut description = format!("does not {missing} within {} s", time::in_seconds(timeout));
@@ -117,7 +128,10 @@ impl Simulation<'_> {
         }
         self.fail_if_unsupported(node, &description)?;
         Err(match self.phase {
-            Phase::Startup => self.unusable(node, &format!("never gets ready: it {description}")),
+            Phase::Startup if !self.aimer.has_struck() => {
+                self.unusable(node, &format!("never gets ready: it {description}"))
+            }
+            _ if self.machines[node].starts == 1 => self.violation(RECOVERS, node, &description),
             _ => self.violation(RECOVERS, node, &format!("has restarted, and {description}")),
         })
     }
@@ -147,15 +161,20 @@ impl Simulation<'_> {
             self.note_stop(node);
             return Ok(());
         }
-        let has_been_ready = self.machines[node].has_been_ready;
         let on_exit = match &definition.role {
-            Role::Server(server) if has_been_ready && !failure.is_resource_limit() => {
+            Role::Server(server) if self.is_exit_judged(node) && !failure.is_resource_limit() => {
                 server.on_exit
             }
             Role::ClientWithHistory if *failure == Failure::Exited(0) => OnExit::StayDown,
             _ => OnExit::Fail,
         };
         match on_exit {
+            // The load can't begin without this server.
+            OnExit::StayDown
+                if self.phase == Phase::Startup && !self.machines[node].has_been_ready =>
+            {
+                return Err(self.violation(RECOVERS, node, &format!("has restarted, and {how}")));
+            }
             OnExit::StayDown => {
                 self.machines[node].has_left = true;
                 self.kill(node);
@@ -172,11 +191,17 @@ impl Simulation<'_> {
         Ok(())
     }
 
+    /// Whether an exit of the server `node` is judged. Before its first readiness and before any
+    /// fault, an exit means that the server can't be run.
+    fn is_exit_judged(&self, node: usize) -> bool {
+        self.machines[node].has_been_ready || self.aimer.has_struck()
+    }
+
     /// The `Stop` for the `failure` of a node that had to keep running.
     fn stop_for_exit(&mut self, node: usize, failure: &Failure) -> Stop {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_server = definition.server().is_some();
-        if is_server && !self.machines[node].has_been_ready {
+        if is_server && !self.is_exit_judged(node) {
             let advice = advice_on_start(failure);
             return self.unusable(node, &format!("never gets ready: it {how}{advice}"));
         }
@@ -244,7 +269,7 @@ impl Simulation<'_> {
         };
         let description = format!("{description}, after the unsupported call `{call}`{detail}");
         let others = self.recent_denials(node).filter(|denied| **denied != Denied::Call(call));
-        let (name, others) = (self.cluster.name_of(node), host::denials(others));
+        let (name, others) = (self.cluster.name_of(node), one_shot::denials(others));
         self.run.failed_node = Some(node);
         Err(Stop::Incomplete(format!("{name} {description}. {others}{SUPERVISOR_LIMIT}")))
     }
@@ -261,7 +286,7 @@ impl Simulation<'_> {
     pub(super) fn violation(&mut self, property: &str, node: usize, description: &str) -> Stop {
         self.run.failed_node = Some(node);
         let (name, denials) =
-            (self.cluster.name_of(node), host::denials(self.recent_denials(node)));
+            (self.cluster.name_of(node), one_shot::denials(self.recent_denials(node)));
         let reason = format!("At {}, {name} {description}. {denials}", time::shown(self.now));
         let (reason, is_irrevocable) = (reason.trim_end().to_owned(), property != RECOVERS);
         Stop::Violated(Violation { is_irrevocable, ..Violation::new(property, reason, None) })
@@ -273,8 +298,8 @@ impl Simulation<'_> {
         self.flush_log(node);
         let log = Vec::from_iter(self.run.log_of(node).into_iter().map(|line| line.text.as_str()));
         let (name, denials) =
-            (self.cluster.name_of(node), host::denials(self.recent_denials(node)));
-        let (seed, log) = (self.plan.seed, host::log_tail(&log));
+            (self.cluster.name_of(node), one_shot::denials(self.recent_denials(node)));
+        let (seed, log) = (self.plan.seed, one_shot::log_tail(&log));
         Stop::Unusable(format!("with seed {seed}, {name} {description}. {denials}{log}"))
     }
 }

@@ -6,7 +6,7 @@ use seedbed_support::digest::digest_of;
 use super::tasks::Purpose;
 use super::{Progress, Simulation, Stop};
 use crate::harness::time::{MILLISECOND, NANOSECONDS, Time};
-use crate::servers::faults::{Aimed, Fault};
+use crate::servers::faults::{Fault, LeaderFault};
 use crate::servers::host;
 use crate::servers::run::Event;
 use crate::servers::tasks::Search;
@@ -26,7 +26,12 @@ impl Simulation<'_> {
 
     /// Begins the aimed fault with the index `index` in the plan at `leader`. The fault is left out
     /// if there is no leader, if that is spared, or if the fault's time is over.
-    pub(super) fn aim(&mut self, index: usize, fault: Aimed, leader: Option<usize>) -> Progress {
+    pub(super) fn aim(
+        &mut self,
+        index: usize,
+        fault: LeaderFault,
+        leader: Option<usize>,
+    ) -> Progress {
         let end = self.plan.faults[index].end.unwrap_or(self.plan.duration);
         let Some(node) = leader.filter(|_| self.now < self.run.origin + end) else { return Ok(()) };
         let Some(fault) = fault.at(node, self.cluster) else { return Ok(()) };
@@ -35,7 +40,7 @@ impl Simulation<'_> {
     }
 
     /// Begins a fault, unless it is one of the user whose last command is still running.
-    fn begin_fault(&mut self, index: usize, fault: Fault) -> Progress {
+    pub(super) fn begin_fault(&mut self, index: usize, fault: Fault) -> Progress {
         if matches!(fault, Fault::Command { index, .. } if self.is_busy_with(index)) {
             return Ok(());
         }
@@ -86,14 +91,15 @@ impl Simulation<'_> {
         self.queue_task(*task, Purpose::BeginFault { index, position, undo })
     }
 
-    /// Ends the fault with the index `index` in the plan, if it has begun. A fault of the user
+    /// Ends the fault with the index `index`, if it has begun. A fault of the user
     /// lasts at least until its command has exited.
     pub(super) fn end_fault(&mut self, index: usize) -> Progress {
         if self.defer_end_of_fault(index) {
             return Ok(());
         }
-        // An aimed fault is planned with an end, but may hit a server that never restarts.
-        let is_aimed = matches!(self.plan.faults[index].fault, Fault::AtLeader(_));
+        // A fault at the leader is planned with an end, but may hit a server that never restarts.
+        let planned = self.plan.faults.get(index).map(|planned| &planned.fault);
+        let is_aimed = matches!(planned, Some(Fault::AtLeader(_)));
         let is_endless = |fault: &Fault| {
             let stops = |node: &usize| self.cluster.targets.crash_stop.contains(node);
             is_aimed && fault.kills() && fault.nodes().iter().any(stops)
@@ -103,6 +109,7 @@ impl Simulation<'_> {
         self.record(Event::FaultEnds(fault.clone()));
         match fault {
             Fault::Crash(node) | Fault::PowerLoss(node) => self.start(node)?,
+            Fault::DiskError(node) => self.end_disk_error(node)?,
             Fault::Pause(node) => self.wake_by(node, self.now),
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
             Fault::Command { index, node } => self.end_user_fault(index, node)?,

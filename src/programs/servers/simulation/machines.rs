@@ -11,10 +11,10 @@ use seedbed_supervisor::local::{Boot, Denial, Devices, LocalProcess, Namespace};
 use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
 
-use super::tasks::{Job, Purpose};
+use super::tasks::Job;
 use super::{Due, Pending, Phase, Progress, Simulation, Stop, Test};
+use crate::harness::aim::Effect;
 use crate::harness::random::Random;
-use crate::harness::settings::Nemesis;
 use crate::harness::time::{MILLISECOND, NANOSECONDS, SECOND, Time};
 use crate::servers::assertions;
 use crate::servers::cluster::Role;
@@ -121,15 +121,15 @@ impl Machine {
     ) -> std::io::Result<Machine> {
         let node = &test.cluster.nodes[index];
         let (folder, namespace) = host::prepare(&test.cluster, node, folders, test.revision)?;
-        let may_lose_power = test.settings.nemesis.contains(&Nemesis::PowerLoss)
-            && test.cluster.targets.nodes.contains(&index);
+        let may_lose_writes =
+            test.settings.loses_writes() && test.cluster.targets.nodes.contains(&index);
         let mut disk = match test.cluster.file_system {
-            _ if !may_lose_power => Disk::without_power_loss(),
+            _ if !may_lose_writes => Disk::without_power_loss(),
             FileSystem::Posix => Disk::new(&folder)?,
             FileSystem::Journaled => Disk::new(&folder)?.with_journaled_names(),
         };
-        if may_lose_power && test.revision >= Revision::Recovery {
-            disk = disk.with_directory(&folder.with_file_name(host::TMP))?;
+        if may_lose_writes && test.revision >= Revision::Recovery {
+            disk = disk.with_directory(&folder.with_file_name(host::TMP))?.with_mapped_pages();
         }
         let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
         let has_assertions = test.revision >= Revision::Recovery;
@@ -172,11 +172,7 @@ impl Simulation<'_> {
         let is_ready = |node: &usize| self.machines[*node].has_been_ready;
         let servers = self.cluster.servers();
         if servers.clone().all(|node| is_ready(&node)) {
-            match self.cluster.tasks.before_load {
-                Some(task) => self.queue_task(task, Purpose::BeforeLoad)?,
-                None => self.begin_load(),
-            }
-            return Ok(());
+            return self.await_end_of_boot();
         }
         let is_next = |node: &usize| {
             let server = self.cluster.nodes[*node].server();
@@ -232,6 +228,7 @@ impl Simulation<'_> {
             boot,
             has_jitter: revision >= Revision::Recovery,
             outside: Some(self.outside.clone()),
+            observer: self.aimer.start(node),
         };
         let unusable =
             |error| Stop::Unusable(format!("{} can't be started: {error}", definition.name));
@@ -256,6 +253,7 @@ impl Simulation<'_> {
     /// Notes that a node works: a server has got ready, or a client has printed an event. Its steps
     /// get the usual limit on CPU time from now on.
     pub(super) fn end_boot(&mut self, node: usize) {
+        self.aimer.note_ready(node, self.now);
         let machine = &mut self.machines[node];
         let last_denial = machine.denials.last().map(|denial| denial.time);
         machine.last_harmless_denial = machine.last_harmless_denial.max(last_denial);
@@ -286,6 +284,7 @@ impl Simulation<'_> {
 
     pub(super) fn step(&mut self, node: usize) -> Progress {
         let is_running = self.is_running(node);
+        self.aimer.begin_step(self.now, self.may_strike(node));
         let machine = &mut self.machines[node];
         machine.wake = None;
         let Some(process) = machine.process.as_mut().filter(|_| is_running) else { return Ok(()) };
@@ -309,6 +308,9 @@ impl Simulation<'_> {
         }
         self.log_text(node, &output.stderr);
         self.record_preemptions(node, output.switches);
+        let mut strikes = self.aimer.take_strikes();
+        let last = strikes.pop_if(|it| !matches!(it.hit.effect, Effect::DiskError { .. }));
+        strikes.into_iter().try_for_each(|strike| self.begin_aimed_fault(node, strike))?;
         self.take_assertions(node)?;
         for line in output.stdout {
             self.recorded_bytes += line.len();
@@ -324,7 +326,18 @@ impl Simulation<'_> {
                 _ => self.take_event(node, &line)?,
             }
         }
-        if output.failure.is_none() || self.machines[node].starts == 1 {
+        if let Some(strike) = last {
+            // What the node has sent before its point is on its way.
+            self.serve_interface(node, None);
+            return self.begin_aimed_fault(node, strike);
+        } else if self.machines[node].process.is_none() {
+            return Ok(());
+        } else if let Some(failure) =
+            output.failure.as_ref().filter(|it| self.may_give_up(node, it))
+        {
+            self.give_up(node, failure.to_string());
+            return Ok(());
+        } else if output.failure.is_none() || self.machines[node].starts == 1 {
             self.note_readiness(node)?;
         }
         if let Some(failure) = output.failure {

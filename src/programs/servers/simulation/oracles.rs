@@ -6,6 +6,7 @@ use crate::harness::time;
 use crate::harness::verdict::Violation;
 use crate::servers::assertions::{self, Assertion};
 use crate::servers::closures::{NO_PANIC, Report};
+use crate::servers::faults::Fault;
 use crate::servers::run::Event;
 
 /// The property that each step of a self-checking client ends, and so do its last checks.
@@ -23,12 +24,15 @@ impl Simulation<'_> {
         }
         match serde_json::from_str(line) {
             Ok(Report::Start) => self.machines[node].has_closure_begun = true,
+            Ok(Report::Panic(panic)) if self.has(&Fault::DiskError(node)) => {
+                self.give_up(node, panic.to_string());
+            }
             Ok(Report::Panic(panic)) => {
                 let stop = self.violation(NO_PANIC, node, &excerpt(&panic.to_string(), 2_000));
                 self.record(Event::Panic { node, panic });
                 return Err(stop);
             }
-            Err(_) => return Ok(!self.machines[node].has_closure_begun),
+            Ok(Report::Promise(_)) | Err(_) => return Ok(!self.machines[node].has_closure_begun),
         }
         Ok(true)
     }

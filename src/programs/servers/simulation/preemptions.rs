@@ -7,6 +7,7 @@ use seedbed_supervisor::Switch;
 use seedbed_supervisor::local::Coverage;
 
 use super::{Phase, Simulation, Test, with_simulation};
+use crate::harness::aim::Aims;
 use crate::harness::outside::Outside;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::time::{MILLISECOND, Time};
@@ -34,6 +35,7 @@ pub fn cover(test: &Test, commands: &Commands) -> Result<Covered, String> {
     let cluster = &test.cluster;
     let mut plan = Plan::of_seed(cluster, test.workload.as_ref(), &test.settings, 0);
     plan.faults.clear();
+    plan.aims = Aims::default();
     plan.calls.truncate(WARM_UP_CALLS + CALLS_MAX);
     plan.duration = plan.calls.last().map_or(0, |call| call.time);
     plan.latency = None;

@@ -6,7 +6,7 @@ use seedbed_supervisor::Failure;
 
 use super::{Due, Pending, Progress, Simulation};
 use crate::harness::time::{self, SECOND, Time};
-use crate::servers::faults::{Aimed, Fault};
+use crate::servers::faults::{Fault, LeaderFault};
 use crate::servers::run::Event;
 use crate::servers::tasks::TaskId;
 
@@ -21,7 +21,7 @@ pub enum Purpose {
     /// The task names the leader, at which the fault with the index `index` in the plan is aimed.
     FindLeader {
         index: usize,
-        fault: Aimed,
+        fault: LeaderFault,
     },
     /// The task begins the fault with the index `index` in the plan, whose event has the timestamp
     /// with this `position`, and which `undo` ends.

@@ -23,7 +23,7 @@ struct Page {
 const COMMANDS: [Group; 5] = [
     ("Find bugs in a protocol", &["list", "check", "simulate", "new"]),
     ("Examine a failure", &["replay", "shrink", "explore", "export"]),
-    ("Test real systems", &["test", "judge", "workload"]),
+    ("Test real systems", &["test", "crash", "judge", "workload"]),
     ("Report on many scenarios", &["run", "merge", "bugs", "models", "cover", "reduce"]),
     (OTHER_COMMANDS, &[]),
 ];
@@ -38,7 +38,7 @@ const EXAMPLES: [Example; 3] = [
 
 const CONFIGURATION: Group = ("What to test", &["property", "set"]);
 
-const PAGES: [Page; 9] = [
+const PAGES: [Page; 10] = [
     Page {
         command: "list",
         examples: [
@@ -136,6 +136,15 @@ const PAGES: [Page; 9] = [
             ("test cluster.toml --save bug.json", "real servers and their clients"),
             ("test -w echo -- ./node", "a node that speaks Maelstrom's protocol"),
             ("test -w lin-kv --nemesis partition -- ./node", "with faults"),
+        ],
+        groups: &[],
+    },
+    Page {
+        command: "crash",
+        examples: [
+            ("crash --check ./check -- ./work", "crashes and power losses at each system call"),
+            ("crash --setup ./init --check ./check -- ./work", "from what `./init` has stored"),
+            ("crash --file-system journaled --check ./check -- ./work", "only as on ext4"),
         ],
         groups: &[],
     },

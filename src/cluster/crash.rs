@@ -1,0 +1,202 @@
+//! Crash tests of two closures: one stores something, and the other checks what each fault leaves.
+
+use std::io;
+use std::process::{ExitCode, Termination};
+
+use seedbed_libtest::package::Package;
+use seedbed_programs::crash::{self, Command, Fault, Options, POINTS_MAX, Test};
+use seedbed_programs::harness::limits::Limits;
+use seedbed_programs::harness::verdict::Verdict;
+use seedbed_programs::servers::closures::Report;
+use seedbed_support::digest::digest_of;
+
+use crate::case::Case;
+use crate::node::{self, Main, Node};
+use crate::regressions::warn;
+use crate::{failure, simulation};
+
+/// The names of the nodes that run the closures of a crash test.
+const SETUP: &str = "setup";
+const COMMAND: &str = "command";
+const CHECK: &str = "check";
+
+/// The means by which the first closure of a [`CrashTest`] says what it has stored.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Promises;
+
+impl Promises {
+    /// Promises something that must hold after any later fault, such as a write that has been
+    /// synced. The check gets each line of `text`.
+    pub fn make(&self, text: impl ToString) {
+        for line in text.to_string().split('\n') {
+            node::report(&Report::Promise(line.to_owned()));
+        }
+    }
+}
+
+/// A test that crashes a closure before each system call that changes or syncs a file, with and
+/// without a power loss. A second closure checks each state that these faults leave.
+///
+/// ```no_run
+/// use std::fs;
+///
+/// use seedbed_cluster::CrashTest;
+///
+/// CrashTest::new(
+///     |promises| fs::write("config", "new").map(|()| promises.make("saved")),
+///     |promises| {
+///         let text = fs::read_to_string("config").unwrap();
+///         assert!(text == "new" || text == "old" && promises.is_empty(), "it is `{text}`");
+///     },
+/// )
+/// .setup(|| fs::write("config", "old"))
+/// .assert_holds();
+/// ```
+///
+/// Each closure runs in [a process of its own](crate#each-node-runs-the-test-again), in a working
+/// folder that is empty at first. It may return what a `#[test]` may, and start any runtime.
+#[must_use = "a crash test does nothing until something is asserted about it"]
+pub struct CrashTest {
+    setup: Option<Main>,
+    command: Main,
+    check: Main,
+    harshest: Fault,
+    points_max: usize,
+    seed: u64,
+}
+
+impl CrashTest {
+    /// A test in which `command` stores something and makes promises. `check` runs in what a fault
+    /// has left, gets the promises that were made before that fault, and fails unless they hold.
+    pub fn new<T: Termination, U: Termination>(
+        command: impl FnOnce(Promises) -> T + Send + 'static,
+        check: impl FnOnce(Vec<String>) -> U + Send + 'static,
+    ) -> CrashTest {
+        let promises =
+            || io::stdin().lines().map(|line| line.expect("a promise is text")).collect();
+        CrashTest {
+            setup: None,
+            command: Box::new(|_| command(Promises).report()),
+            check: Box::new(move |_| check(promises()).report()),
+            harshest: Fault::PowerLoss,
+            points_max: POINTS_MAX,
+            seed: 0,
+        }
+    }
+
+    /// Sets a closure that runs first. All that it writes is durable.
+    pub fn setup<T: Termination>(self, setup: impl FnOnce() -> T + Send + 'static) -> CrashTest {
+        CrashTest { setup: Some(Box::new(|_| setup().report())), ..self }
+    }
+
+    /// Lets a power loss undo all that POSIX allows. By default, it undoes only the latest
+    /// operations, and the `fsync` of a file also covers its creation, much as on ext4.
+    pub fn posix_file_system(self) -> CrashTest {
+        CrashTest { harshest: Fault::PosixPowerLoss, ..self }
+    }
+
+    /// Tries only crashes, after which all that was written survives.
+    pub fn without_power_loss(self) -> CrashTest {
+        CrashTest { harshest: Fault::Crash, ..self }
+    }
+
+    /// Sets the most points that are tried. The default is 1,000. With more, a sample is tried, and
+    /// the test can't pass.
+    pub fn max_points(self, points_max: usize) -> CrashTest {
+        CrashTest { points_max, ..self }
+    }
+
+    /// Sets the seed of the order of threads, of random bytes, and of some power losses.
+    pub fn seed(self, seed: u64) -> CrashTest {
+        CrashTest { seed, ..self }
+    }
+
+    /// Asserts that the check passes in every state, and that it could have failed.
+    ///
+    /// # Panics
+    /// If the verdict is violated, vacuous or incomplete, or if a closure fails without a fault.
+    /// The message has each distinct failure, and the folder in which its state is saved.
+    #[track_caller]
+    pub fn assert_holds(self) {
+        self.assert(&|report| report.verdict == Verdict::Holds, "");
+    }
+
+    /// Asserts that the check fails in some state, with an output that contains `expected`.
+    ///
+    /// # Panics
+    /// If it does not.
+    #[track_caller]
+    pub fn assert_fails(self, expected: &str) {
+        let is_expected =
+            |it: &crash::Report| it.failures.iter().any(|it| it.output.contains(expected));
+        self.assert(&is_expected, &format!("expected a failure with \"{expected}\"\n"));
+    }
+
+    /// Runs the closure of the node `name` in this process.
+    fn run_node(self, name: String) -> ! {
+        let main: Main = match name.as_str() {
+            COMMAND => self.command,
+            CHECK => self.check,
+            _ => self.setup.unwrap_or(Box::new(|_| ExitCode::FAILURE)),
+        };
+        node::run(Node { names: vec![name], index: 0, port: 0 }, main, true)
+    }
+
+    /// Runs the test, which has `position` clusters or crash tests before it.
+    fn run(&self, position: u32) -> Result<crash::Report, String> {
+        let package = Package::current();
+        let origin = simulation::running_test(&package, position)?;
+        let words = node::command(&origin)?;
+        let command =
+            |name| Command { words: words.clone(), environment: node::variables(&origin, name) };
+        let test = Test {
+            name: origin.name.clone(),
+            folder: None,
+            setup: self.setup.as_ref().map(|_| command(SETUP)),
+            command: command(COMMAND),
+            check: command(CHECK),
+            environment: node::inherited_variables(),
+            has_closures: true,
+            harshest: self.harshest,
+            points_max: self.points_max,
+            seed: self.seed,
+            limits: Limits::default(),
+        };
+        let digest = digest_of(&(&origin.package, &origin.target, &origin.name, position)) as u32;
+        let out = package.failures().join(format!("crash-{digest:08x}"));
+        test.run(&Options {
+            jobs: simulation::jobs(),
+            out: &out,
+            shows_progress: false,
+            warn: &warn,
+        })
+    }
+
+    /// Runs the test, whose report must be as `is_expected` says. A failure's message begins with
+    /// `expectation`.
+    #[track_caller]
+    fn assert(self, is_expected: &dyn Fn(&crash::Report) -> bool, expectation: &str) {
+        let position = node::next_position();
+        match node::identity() {
+            Some((name, own)) if own == position => self.run_node(name),
+            Some(_) => return,
+            None => {}
+        }
+        let case = Case::begin(format!("crash test {}", position + 1));
+        let report = match self.run(position) {
+            Ok(report) => report,
+            Err(reason) => case.refuse(&reason),
+        };
+        let text = failure::text(&report.heading(), &report.notes(), &report.listing());
+        if !is_expected(&report) {
+            case.fail(&format!("{expectation}{text}"));
+        }
+        case.end(None);
+        // libtest hides the output of a test that passes.
+        match report.caveats.is_empty() && report.uncovered.is_empty() {
+            true => println!("{text}"),
+            false => warn(&text),
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Faults at system calls: crash tests of two closures, and aimed faults in clusters.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+
+use seedbed_cluster::{Client, Cluster, CrashTest, Fault};
+
+use crate::service::{PORT, ask, count, serve, short};
+
+#[test]
+#[should_panic = "after a crash, the check exits with status 1"]
+fn a_config_survives_a_crash() {
+    CrashTest::new(
+        |promises| fs::write("config", "new").map(|()| promises.make("saved")),
+        |promises| {
+            let text = fs::read_to_string("config").unwrap();
+            assert!(text == "new" || text == "old" && promises.is_empty(), "it is `{text}`");
+        },
+    )
+    .setup(|| fs::write("config", "old"))
+    .assert_holds();
+}
+
+/// Replaces the file `path` by a rename, and syncs the file and its folder as far as `syncs` says.
+fn replace(path: &str, text: &str, syncs: [bool; 2]) -> io::Result<()> {
+    let mut file = File::create("next")?;
+    file.write_all(text.as_bytes())?;
+    if syncs[0] {
+        file.sync_all()?;
+    }
+    fs::rename("next", path)?;
+    if syncs[1] { File::open(".")?.sync_all() } else { Ok(()) }
+}
+
+fn replacing(syncs: [bool; 2]) -> CrashTest {
+    let check = |promises: Vec<String>| match &*fs::read_to_string("config").unwrap() {
+        "old" => assert!(promises.is_empty(), "the promise is broken"),
+        text => assert_eq!(text, "new", "the file is damaged"),
+    };
+    CrashTest::new(move |it| replace("config", "new", syncs).map(|()| it.make("saved")), check)
+        .setup(|| fs::write("config", "old"))
+}
+
+#[test]
+fn a_replaced_file_needs_one_sync_on_ext4_and_two_under_posix() {
+    replacing([false, false]).without_power_loss().assert_holds();
+    replacing([true, false]).assert_fails("the promise is broken");
+    replacing([false, true]).assert_holds();
+    replacing([false, true]).posix_file_system().assert_fails("the file is damaged");
+    replacing([true, true]).posix_file_system().assert_holds();
+}
+
+#[test]
+#[should_panic = "the check can't fail"]
+fn a_crash_test_that_checks_nothing_is_vacuous() {
+    CrashTest::new(|promises| fs::write("f", "a").map(|()| promises.make(1)), |_| ())
+        .assert_holds();
+}
+
+#[test]
+#[should_panic = "only a sample"]
+fn a_sample_of_the_points_does_not_pass() {
+    replacing([true, true]).max_points(2).assert_holds();
+}
+
+async fn expect_rising_counts(mut client: Client) {
+    let mut last = 0;
+    while let Some(step) = client.next().await {
+        if let Some(answer) = ask("").await {
+            assert!(answer.parse::<u64>().unwrap() > last, "a count is repeated");
+            last = answer.parse().unwrap();
+            step.ok();
+        }
+    }
+}
+
+fn counter(handle: fn(&str) -> String) -> Cluster {
+    let cluster = short().servers(["s1"], PORT, async move |node| serve(node, handle).await);
+    cluster.clients(1, expect_rising_counts)
+}
+
+/// Counts in a file that is emptied before each write. No thread waits between the two calls.
+fn count_in_place(_: &str) -> String {
+    let count = fs::read_to_string("count").unwrap_or_default().parse().unwrap_or(0) + 1_u64;
+    fs::write("count", count.to_string()).unwrap();
+    count.to_string()
+}
+
+#[test]
+fn a_crash_falls_between_two_system_calls_unless_that_point_is_spared() {
+    let cluster = || counter(count_in_place).faults([Fault::Crash]);
+    cluster().simulate(0..8).assert_panics("a count is repeated");
+    cluster().spare_point("write count, after truncate count").simulate(0..8).assert_holds();
+}
+
+#[test]
+fn a_server_may_panic_at_a_disk_error_but_may_not_acknowledge_what_it_loses() {
+    let ignores_errors = |_: &str| {
+        let mut file = File::options().create(true).append(true).open("count").unwrap();
+        let _ = file.write_all(b"x");
+        file.metadata().unwrap().len().to_string()
+    };
+    counter(ignores_errors).faults([Fault::DiskError]).simulate(0..4).assert_panics("is repeated");
+    counter(|_| count(true)).faults([Fault::DiskError]).simulate(0..4).assert_holds();
+}

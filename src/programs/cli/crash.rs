@@ -1,0 +1,141 @@
+//! `seedbed crash`: crashes one command at each of its system calls, and checks what is left.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use seedbed::cli::extension::{cores, size, threads, warn};
+use seedbed_support::digest::digest_of;
+use seedbed_support::interrupt::interrupted;
+use seedbed_support::output::FAILURES;
+
+use super::options::cpu_limit;
+use super::{output, signals};
+use crate::crash::{Command, Fault, Options, POINTS_MAX, Test};
+use crate::harness::limits::Limits;
+use crate::harness::text::{excerpt, quoted};
+use crate::harness::verdict::NO_VERDICT;
+use crate::servers::file::FileSystem;
+
+/// The characters that give a line a meaning which only a shell knows.
+const SHELL_CHARACTERS: &str = "|&;<>()$`*?[{~#\n";
+
+#[derive(clap::Args)]
+pub struct CrashOptions {
+    /// The command that stores something, and its arguments. It prints a line for each promise,
+    /// such as a write that is durable now
+    #[arg(last = true, required = true)]
+    command: Vec<String>,
+    /// The shell command that checks what a fault has left. It reads the promises so far from
+    /// standard input, and exits with 0 if they hold
+    #[arg(long, value_name = "COMMAND")]
+    check: String,
+    /// A shell command that runs first, and whose files are durable
+    #[arg(long, value_name = "COMMAND")]
+    setup: Option<String>,
+    /// The folder in which the commands run. They get a copy of it
+    #[arg(long, value_name = "FOLDER", default_value = ".")]
+    folder: PathBuf,
+    /// What a power loss may undo. `posix` also tries all that `journaled` does
+    #[arg(long, value_enum, value_name = "MODEL", default_value = "posix")]
+    file_system: FileSystem,
+    /// Tries only crashes
+    #[arg(long, conflicts_with = "file_system")]
+    no_power_loss: bool,
+    /// The most points to try. Of a command with more, a sample is tried, and a pass is incomplete
+    #[arg(long, value_name = "N", default_value_t = POINTS_MAX)]
+    points: usize,
+    /// The seed of the order of threads, of random bytes, and of some power losses
+    #[arg(long, default_value_t = 0)]
+    seed: u64,
+    /// The memory that each command may use
+    #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
+    memory: u64,
+    /// The CPU time for which the check may compute without waiting. The other commands get 12
+    /// times as much
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = cpu_limit)]
+    cpu_limit: Duration,
+    /// The folder in which a subfolder gets the page and the states of failures
+    #[arg(long, value_name = "FOLDER", default_value = FAILURES)]
+    out: PathBuf,
+    /// The number of checks at a time
+    #[arg(long, value_name = "N", default_value_t = cores(), value_parser = threads)]
+    jobs: usize,
+    /// Prints one JSON object
+    ///
+    /// Each of its `failures` has the mildest `fault` that causes it: crash, power-loss or
+    /// posix-power-loss.
+    #[arg(long)]
+    json: bool,
+}
+
+/// The command for a `line` of the shell. A plain one gets no shell, which saves time in each
+/// state.
+fn shell_command(option: &str, line: &str) -> Result<Command, String> {
+    let plain = shlex::split(line).filter(|_| !line.contains(|it| SHELL_CHARACTERS.contains(it)));
+    let words = match plain {
+        Some(words) if words.is_empty() => return Err(format!("`--{option}` needs a command")),
+        Some(words) if !words[0].contains('/') && which::which(&words[0]).is_ok() => words,
+        _ => ["sh", "-c", line].map(str::to_owned).to_vec(),
+    };
+    Ok(Command { words, ..Command::default() })
+}
+
+impl CrashOptions {
+    fn test(&self) -> Result<Test, String> {
+        let unusable =
+            |why: &dyn std::fmt::Display| format!("`--folder {}`: {why}", self.folder.display());
+        let folder = self.folder.canonicalize().map_err(|error| unusable(&error))?;
+        if !folder.is_dir() || Path::new("/tmp").starts_with(&folder) {
+            return Err(unusable(
+                &"the commands need a folder of their own, other than / and /tmp",
+            ));
+        }
+        let variables = std::env::vars_os()
+            .map(|(name, it)| name.into_string().ok().zip(it.into_string().ok()));
+        Ok(Test {
+            name: excerpt(&quoted(&self.command), 80),
+            folder: Some(folder),
+            setup: self.setup.as_deref().map(|line| shell_command("setup", line)).transpose()?,
+            command: Command { words: self.command.clone(), ..Command::default() },
+            check: shell_command("check", &self.check)?,
+            environment: variables.flatten().collect(),
+            has_closures: false,
+            harshest: match self.file_system {
+                _ if self.no_power_loss => Fault::Crash,
+                FileSystem::Journaled => Fault::PowerLoss,
+                FileSystem::Posix => Fault::PosixPowerLoss,
+            },
+            points_max: self.points,
+            seed: self.seed,
+            limits: Limits { memory_max: self.memory, cpu_max: self.cpu_limit },
+        })
+    }
+}
+
+/// Runs a crash test, and returns the exit status.
+pub fn run(options: &CrashOptions) -> Result<u8, String> {
+    let test = options.test()?;
+    let digest = digest_of(&(&options.command, &options.check, &options.setup)) as u32;
+    let out = options.out.join(format!("crash-{digest:08x}"));
+    let tell = |text: &str| warn(format_args!("seedbed: {text}"));
+    signals::watch();
+    let result = test.run(&Options {
+        jobs: options.jobs,
+        out: &out,
+        shows_progress: !options.json,
+        warn: &tell,
+    });
+    if interrupted() {
+        tell("interrupted, and ended without a result");
+        return Ok(NO_VERDICT);
+    }
+    let report = result?;
+    if options.json {
+        output::print_json(&report.json());
+    } else {
+        output::print_heading(&report.heading(), &report.verdict);
+        output::print_details(&report.notes());
+        output::print_lines(&report.listing());
+    }
+    Ok(report.verdict.status())
+}

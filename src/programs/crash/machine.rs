@@ -1,0 +1,148 @@
+//! The machine on which the setup, the command or a check of a crash test runs.
+
+use std::fs;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use seedbed_supervisor::disk::Disk;
+use seedbed_supervisor::local::{Devices, Mount, Namespace, Tracer, with_tracer};
+use seedbed_supervisor::network::Interface;
+use seedbed_supervisor::point::{CallKind, Decision, Observer, Point};
+use seedbed_supervisor::{Launch, Output, Rules};
+use seedbed_support::digest::digest_of;
+
+use super::Test;
+use crate::harness::one_shot::{Ending, Patience, run_to_exit};
+use crate::servers::closures::Report;
+use crate::servers::cluster::OWN_FOLDER;
+
+/// The name of the test's folder within that of a machine.
+pub const FOLDER: &str = "node";
+/// The name of the machine's `/tmp` within its folder.
+pub const TMP: &str = "tmp";
+
+/// The nanoseconds by which the wall clock of each role is later than that of the one before.
+const ROLE_OFFSET: i64 = 2 * 3_600 * 1_000_000_000;
+
+/// The commands of a crash test.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Role {
+    Setup = -1,
+    Command = 0,
+    Check = 1,
+}
+
+impl Role {
+    /// A check that polls for ever should be given up within seconds.
+    fn patience(self) -> Patience {
+        match self {
+            Role::Setup | Role::Command => Patience { seconds: 3_600, steps: 200_000 },
+            Role::Check => Patience { seconds: 120, steps: 20_000 },
+        }
+    }
+}
+
+/// The observer that ends a step at each point of a file.
+struct AtFiles;
+
+impl Observer for AtFiles {
+    fn decide(&self, point: &Point) -> Decision {
+        if point.kind == CallKind::Send { Decision::Proceed } else { Decision::Stop }
+    }
+}
+
+/// A machine whose files are in the folder `root`. It sees their subfolder [`FOLDER`] at the path
+/// of the user's folder, so no path leads it to the original.
+pub struct Machine<'a> {
+    test: &'a Test,
+    tracer: &'a Tracer,
+    root: &'a Path,
+    pub namespace: Namespace,
+}
+
+fn shown_folder(test: &Test) -> &Path {
+    test.folder.as_deref().unwrap_or(OWN_FOLDER.as_ref())
+}
+
+impl<'a> Machine<'a> {
+    /// A machine whose files in [`FOLDER`] and [`TMP`] have the times of the real files.
+    pub fn new(test: &'a Test, tracer: &'a Tracer, root: &'a Path) -> Result<Machine<'a>, String> {
+        let (folder, memory) = (root.join(FOLDER), root.join("shm"));
+        let created = [&folder, &memory].into_iter().try_for_each(fs::create_dir_all);
+        let mounts = vec![Mount::new(shown_folder(test), folder), Mount::new("/dev/shm", memory)];
+        let namespace = created
+            .and_then(|()| Namespace::new("localhost", mounts).with_private_files(root))
+            .map_err(|error| format!("the files of a command can't be prepared: {error}"))?
+            .with_stored_times(&[FOLDER, TMP].map(|name| root.join(name)));
+        Ok(Machine { test, tracer, root, namespace })
+    }
+
+    fn launch(&self, role: Role) -> Launch {
+        let test = self.test;
+        let command = match role {
+            Role::Setup => test.setup.as_ref().expect("only a test with a setup runs one"),
+            Role::Command => &test.command,
+            Role::Check => &test.check,
+        };
+        // Only a supervised program finds a path in the copy of the folder.
+        let is_path = command.words[0].contains('/') && !test.has_closures;
+        let starter = is_path.then(|| "/usr/bin/env".to_owned());
+        let mut words = starter.into_iter().chain(command.words.iter().cloned());
+        let program = PathBuf::from(words.next().unwrap_or_default());
+        let mut launch = Launch::new(program, self.root.join(FOLDER));
+        launch.arguments = words.collect();
+        let shown = shown_folder(test).to_string_lossy();
+        let own = [("PWD", &*shown), ("TMPDIR", "/tmp"), ("PYTHONUNBUFFERED", "1")];
+        launch.environment.extend(test.environment.clone());
+        launch.environment.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        launch.environment.extend(command.environment.clone());
+        (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V4);
+        (launch.memory_max, launch.cpu_max) =
+            (test.limits.memory_max, test.limits.of_step(role != Role::Check));
+        launch
+    }
+
+    /// Runs the command of `role` to its exit, with the lines of `input`. With a `disk`, each of
+    /// its steps ends at a point, unless it waits or exits. `observe` gets the output of each step.
+    pub fn run(
+        &self,
+        (role, input): (Role, &[String]),
+        disk: Option<&Disk>,
+        observe: &mut dyn FnMut(&Output) -> Result<(), String>,
+    ) -> Result<Ending, String> {
+        let launch = self.launch(role);
+        let cannot_start =
+            |error| format!("{} can't be started: {error}", launch.program.display());
+        let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), launch.seed);
+        let devices = Devices {
+            disk: disk.cloned(),
+            observer: disk.map(|_| Rc::new(AtFiles) as Rc<dyn Observer>),
+            interface: Some(interface.clone()),
+            namespace: Some(self.namespace.clone()),
+            ..Devices::default()
+        };
+        let mut process = self.tracer.spawn_with(&launch, devices).map_err(cannot_start)?;
+        process.set_clock_offset(role as i64 * ROLE_OFFSET);
+        input.iter().for_each(|line| process.queue(line));
+        process.end_input();
+        run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
+            if self.test.has_closures {
+                output.stdout = output.stdout.iter().filter_map(|line| promise_in(line)).collect();
+            }
+            observe(output)
+        })
+    }
+}
+
+/// The promise that a closure makes with a `line` of its standard output, if it makes one.
+fn promise_in(line: &str) -> Option<String> {
+    if let Ok(Report::Promise(text)) = serde_json::from_str(line) { Some(text) } else { None }
+}
+
+/// Calls `work` on a thread that can supervise programs.
+pub fn supervised<T: Send>(
+    work: impl FnOnce(&Tracer) -> Result<T, String> + Send,
+) -> Result<T, String> {
+    with_tracer(work).map_err(|error| format!("the supervisor can't be started: {error}"))?
+}

@@ -1,0 +1,104 @@
+//! Runs a command to its exit, on a machine that reaches no other.
+
+use seedbed_supervisor::local::{Denied, LocalProcess};
+use seedbed_supervisor::network::Interface;
+use seedbed_supervisor::{Failure, Output};
+use seedbed_support::interrupt::interrupted;
+
+use super::text::excerpt;
+use super::time::{NANOSECONDS, SECOND};
+
+/// The bytes of a command's output that are kept.
+const LOG_MAX: usize = 100_000;
+
+/// For how long a command may run.
+#[derive(Clone, Copy)]
+pub struct Patience {
+    /// The most simulated seconds.
+    pub seconds: u64,
+    /// The most steps, of which each ends in a wait or at a point.
+    pub steps: u64,
+}
+
+/// How a command has ended.
+pub struct Ending {
+    /// Why the command's process has ended; `None` if it has not, and seems to hang.
+    pub failure: Option<Failure>,
+    /// The end of what the command has printed, on both streams.
+    pub log: String,
+    /// What the supervisor had recently denied the command.
+    pub denied: Vec<Denied>,
+}
+
+impl Ending {
+    pub fn is_success(&self) -> bool {
+        self.failure == Some(Failure::Exited(0))
+    }
+
+    /// What the command has done, as the rest of a sentence about it.
+    pub fn clause(&self) -> String {
+        self.failure
+            .as_ref()
+            .map_or("hangs, or does not exit in time".to_owned(), Failure::to_string)
+    }
+
+    /// The `clause`, followed by the denials and the last lines of the log.
+    pub fn explanation(&self) -> String {
+        let log = log_tail(&Vec::from_iter(self.log.lines()));
+        format!("{}. {}{log}", self.clause(), denials(self.denied.iter()))
+    }
+}
+
+/// Steps `process` until it ends. `observe` gets the output of each step, and may take its lines.
+///
+/// # Errors
+/// The error of `observe`, or an interrupt.
+pub fn run_to_exit(
+    (process, interface): (&mut LocalProcess, &Interface),
+    patience: Patience,
+    observe: &mut dyn FnMut(&mut Output) -> Result<(), String>,
+) -> Result<Ending, String> {
+    let (mut now, mut steps, mut log) = (0, 0, String::new());
+    while !interrupted() {
+        interface.advance_to(now);
+        let mut output = process.step(now);
+        interface.take_sent();
+        observe(&mut output)?;
+        log.extend(output.stdout.iter().flat_map(|line| [line, "\n"]).chain([&*output.stderr]));
+        if log.len() > 2 * LOG_MAX {
+            log.drain(..log.floor_char_boundary(log.len() - LOG_MAX));
+        }
+        steps += 1;
+        let next = output.wake.into_iter().chain(interface.next_timer()).min();
+        let is_in_time = |time: &u64| *time < patience.seconds * SECOND * NANOSECONDS;
+        match next.filter(is_in_time) {
+            Some(next) if output.failure.is_none() && steps < patience.steps => now = now.max(next),
+            _ => {
+                let denied = output.denials.into_iter().map(|denial| denial.what).collect();
+                return Ok(Ending { failure: output.failure, log, denied });
+            }
+        }
+    }
+    Err("interrupted".to_owned())
+}
+
+/// The sentence that names what the supervisor has `denied` a node before it failed, with a space
+/// after it. The text is empty if there is nothing.
+pub fn denials<'a>(denied: impl Iterator<Item = &'a Denied>) -> String {
+    let clauses = Vec::from_iter(denied.map(|denied| match denied {
+        Denied::Call(name) => format!("refused a call of `{name}`"),
+        Denied::File(path) => format!("hidden {}", path.display()),
+    }));
+    match clauses.is_empty() {
+        true => String::new(),
+        false => format!("Just before, the supervisor has {}. ", clauses.join(", and ")),
+    }
+}
+
+/// The end of the message of an error that shows the last lines of a node's `log`.
+pub fn log_tail(log: &[&str]) -> String {
+    const LINES: usize = 40;
+    let start = if log.is_empty() { "Its log is empty" } else { "Its log ends:" };
+    let lines = log[log.len().saturating_sub(LINES)..].iter();
+    lines.fold(start.to_owned(), |text, line| format!("{text}\n  {}", excerpt(line, 300)))
+}

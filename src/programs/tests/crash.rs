@@ -1,0 +1,217 @@
+//! `seedbed crash`: its verdicts, its report, and bad input.
+
+use std::fs;
+use std::time::{Duration, SystemTime};
+
+use libtest_mimic::Trial;
+use serde_json::{Value, json};
+
+use crate::common::Folder;
+
+pub fn all() -> Vec<Trial> {
+    trials![
+        each_failure_has_the_mildest_fault_that_causes_it,
+        a_failure_is_listed_once_and_saved_with_a_page,
+        the_result_depends_on_neither_the_jobs_nor_the_folder,
+        a_test_without_evidence_does_not_pass,
+        a_pass_names_the_faults_that_it_does_not_cover,
+        files_keep_their_times_from_the_setup_to_the_check,
+        a_test_that_fails_without_a_fault_is_refused,
+        a_check_that_hangs_is_a_failure,
+        too_much_is_refused_or_sampled,
+        the_folder_is_never_changed_and_nothing_is_left,
+    ]
+}
+
+/// A script that replaces the file `config`. The argument chooses how.
+const SAVE: &str = r#"
+case $1 in
+in-place) echo new > config ;;
+unsynced) echo new > next && mv next config ;;
+folder) echo new > next && mv next config && sync . ;;
+right) echo new > next && sync next && mv next config && sync . ;;
+esac
+echo '<b>saved'
+"#;
+
+const CHECK: &str = r#"
+read -r promise
+read -r text < config
+case $text in
+new) ;;
+old) [ -z "$promise" ] || { echo "the promise is broken in $$"; exit 1; } ;;
+*) echo '<i>damaged'; exit 1 ;;
+esac
+"#;
+
+/// A folder whose subfolder `work` has the scripts, and the file `config`.
+fn folder() -> Folder {
+    let folder = Folder::new();
+    fs::create_dir(folder.path("work")).unwrap();
+    for (name, text) in [("save", SAVE), ("check", CHECK), ("config", "old\n")] {
+        folder.write(&format!("work/{name}"), text);
+    }
+    folder
+}
+
+fn crash(options: &str, command: &str) -> String {
+    let check = if options.contains("--check") { "" } else { "--check 'sh check'" };
+    format!("crash --folder work {check} {options} -- {command}")
+}
+
+fn report(folder: &Folder, (options, command): (&str, &str), status: i32) -> Value {
+    let printed = folder.expect(&crash(&format!("--json {options}"), command), status, "");
+    serde_json::from_str(&printed).unwrap()
+}
+
+fn each_failure_has_the_mildest_fault_that_causes_it() {
+    let folder = folder();
+    for (way, options, expected) in [
+        ("in-place", "", &["crash", "power-loss"][..]),
+        ("unsynced", "", &["power-loss", "posix-power-loss"]),
+        ("folder", "", &["posix-power-loss"]),
+        ("right", "", &[]),
+        ("unsynced", "--no-power-loss", &[]),
+        ("folder", "--file-system journaled", &[]),
+    ] {
+        let found =
+            report(&folder, (options, &format!("sh save {way}")), (!expected.is_empty()).into());
+        let faults = found["failures"].as_array().unwrap().iter().map(|it| &it["fault"]);
+        assert_eq!(Vec::from_iter(faults), expected, "{way} {options}: {found}");
+        assert_eq!(found["caveats"], json!([]));
+    }
+}
+
+fn a_failure_is_listed_once_and_saved_with_a_page() {
+    let folder = folder();
+    let printed = folder.expect(&crash("", "sh save unsynced"), 1, "2 distinct failures");
+    for text in [
+        "1. only after a power loss, the check exits with status 1",
+        "2. only under `posix`, after a power loss",
+        "3 rename next to config",
+        "lost:     write next",
+        "promised: 1 line, up to: <b>saved",
+        "check:    the promise is broken",
+    ] {
+        assert!(printed.contains(text), "{text}: {printed}");
+    }
+    let found = report(&folder, ("", "sh save unsynced"), 1);
+    let saved = |index: usize, name: &str| {
+        folder.read(&format!("{}{name}", found["failures"][index]["folder"].as_str().unwrap()))
+    };
+    assert_eq!([saved(0, "/config"), saved(0, ".promises")], ["old\n", "<b>saved\n"]);
+    assert!(!saved(1, "/config").contains("new"));
+    let page = folder.read(found["page"].as_str().unwrap());
+    assert!(page.contains("&lt;i&gt;damaged") && !page.contains("<b>saved"), "{page}");
+    folder.expect(&crash("", "sh save in-place"), 1, "fault:    before 2 write config");
+}
+
+fn the_result_depends_on_neither_the_jobs_nor_the_folder() {
+    let command = "sh -c 'for way in right in-place unsynced; do sh save $way; done'";
+    let [one, other] = ["--jobs 1", "--jobs 3"].map(|jobs| report(&folder(), (jobs, command), 1));
+    assert_eq!(one, other);
+}
+
+fn a_test_without_evidence_does_not_pass() {
+    let (folder, right) = (folder(), "sh save right");
+    for (options, command, status, text) in [
+        ("", "sh -c 'sh save right > /dev/null'", 3, "the command prints no promise"),
+        ("--check true", "echo saved", 3, "writes no file in its folder"),
+        ("--check true", "sh -c 'echo a > /tmp/a; echo saved'", 3, "writes no file in its folder"),
+        ("--check true", right, 3, "the check can't fail"),
+        ("--check 'grep -q -e old -e new config'", right, 0, "but the check also passes if all"),
+        ("", "sh -c 'sh save right; echo again'", 0, "as if the command did not flush them"),
+    ] {
+        folder.expect(&crash(options, command), status, text);
+    }
+}
+
+fn a_pass_names_the_faults_that_it_does_not_cover() {
+    let folder = folder();
+    for (script, caveat) in [
+        ("echo new > n; sync n; printf saved; mv n config; sync .", "not ended at a point"),
+        ("sh save right; (sleep 1; : > config) &", "leaves a process behind"),
+    ] {
+        folder.expect(&crash("", &format!("sh -c '{script}'")), 0, caveat);
+    }
+    let printed = folder.expect(&crash("", "sh save right"), 0, "at 5 points");
+    assert_eq!(printed.lines().count(), 1, "{printed}");
+}
+
+fn files_keep_their_times_from_the_setup_to_the_check() {
+    let folder = folder();
+    let newer = fs::File::create(folder.path("work/newer")).unwrap();
+    newer.set_modified(SystemTime::now() + Duration::from_secs(60)).unwrap();
+    // As with `make`, a file that is newer than its source counts as up to date.
+    let check = "test newer -nt config && test source -nt newer && \
+                 { test $(date -r old +%Y) = 2020 && ! read p || cmp source old; }";
+    let options = "--setup 'echo 1 > source; echo 0 > old; touch -d 2020-06-01 old'";
+    let options = format!("{options} --check '{check}'");
+    let replace = "sh -c 'cp source next; sync next; mv next old; sync .; echo made'";
+    folder.expect(&crash(&options, replace), 0, "no failure");
+    folder.expect(
+        &crash(&options, "sh -c 'cp source old; sync; echo made'"),
+        1,
+        "1. after a crash",
+    );
+}
+
+fn a_test_that_fails_without_a_fault_is_refused() {
+    let (folder, right) = (folder(), "sh save right");
+    for (options, command, text) in [
+        (
+            "--check 'echo wrong; false'",
+            right,
+            "the check exits with status 1. Its log ends:\n  wrong",
+        ),
+        ("--check missing", right, "without any fault, the check exits with status 127"),
+        ("--check ''", right, "`--check` needs a command"),
+        ("", "false", "without any fault, the command exits with status 1"),
+        ("", "missing", "missing can't be started"),
+        ("", "sleep infinity", "the command hangs"),
+        ("--setup 'exit 4'", right, "the setup exits with status 4"),
+        ("--check 'sleep 1000'", right, "without any fault, the check hangs"),
+    ] {
+        folder.expect(&crash(options, command), 2, text);
+    }
+    folder.expect("crash --folder missing --check true -- true", 2, "`--folder missing`");
+    folder.expect("crash --folder /tmp --check true -- true", 2, "a folder of their own");
+}
+
+fn a_check_that_hangs_is_a_failure() {
+    let (folder, command) = (folder(), "sh -c 'for n in 1 2 3 4 5; do sh save in-place; done'");
+    for (wait, text) in [("sleep 9", "the check hangs"), (":", "computes for more than 0.2 s")] {
+        let options = format!("--cpu-limit 0.2s --check 'until [ -s config ]; do {wait}; done'");
+        let printed = folder.expect(&crash(&options, command), 1, text);
+        assert!(printed.contains("the search has ended early"), "{printed}");
+    }
+}
+
+fn too_much_is_refused_or_sampled() {
+    let (folder, check) = (folder(), "--check 'grep -q . config'");
+    let many =
+        |count: u32| format!("sh -c 'for n in $(seq {count}); do echo $n >> log; done; echo a'");
+    let sample = format!("{check} --no-power-loss --points 5");
+    folder.expect(&crash(&sample, &many(50)), 3, "the command has 51 points, and a sample of 5");
+    folder.expect(&crash(check, &many(1_000_000)), 2, "more than 50000 points");
+    let large = "sh -c 'yes | head -c 120000000 > large'";
+    folder.expect(&crash(check, large), 2, "the command stores more than 100 MB");
+    fs::write(folder.path("work/large"), vec![1; 101_000_000]).unwrap();
+    folder.expect(&crash(check, "true"), 2, "has more than 100 MB");
+}
+
+fn the_folder_is_never_changed_and_nothing_is_left() {
+    let folder = folder();
+    let work = folder.path("work").canonicalize().unwrap();
+    std::os::unix::fs::symlink(work.join("config"), work.join("link")).unwrap();
+    let ways = format!("echo a > link; echo b > ../work/b; echo c > {}/c; rm save", work.display());
+    let check = format!("--check 'rm check; [ $(pwd) = {} ] && grep -q a config'", work.display());
+    folder.expect(&crash(&format!("{check} --out out"), &format!("sh -c '{ways}'")), 1, "");
+    let names = |path: &str| {
+        let entries = fs::read_dir(folder.path(path)).unwrap().map(|it| it.unwrap().file_name());
+        Vec::from_iter(std::collections::BTreeSet::from_iter(entries))
+    };
+    assert_eq!(names("work"), ["check", "config", "link", "save"]);
+    assert_eq!(names("."), ["out", "self", "work"]);
+    assert_eq!(folder.read("work/config"), "old\n");
+}
