@@ -1,4 +1,8 @@
-"""A set whose elements are the messages of a JetStream stream. Usage: HOST [--create-stream]"""
+"""A set whose elements are the messages of a JetStream stream.
+
+Usage: HOST [--create-stream] [--one-replica] [--updates=yes]
+With updates, the description of the stream is changed before every fifth message.
+"""
 
 import base64
 import json
@@ -12,6 +16,8 @@ from workload import Call, NoEffect, serve
 host = sys.argv[1]
 # The name of the stream, and its only subject.
 STREAM = "set"
+REPLICAS = 1 if "--one-replica" in sys.argv else 3
+CONFIG: dict[str, object] = {"name": STREAM, "num_replicas": REPLICAS}
 NO_MESSAGE_FOUND = 10037
 
 
@@ -81,7 +87,7 @@ def create_stream() -> None:
     """Repeats the request until the servers have elected a leader that accepts it."""
     while True:
         try:
-            request(f"$JS.API.STREAM.CREATE.{STREAM}", {"name": STREAM, "num_replicas": 3})
+            request(f"$JS.API.STREAM.CREATE.{STREAM}", CONFIG)
             return
         except ERRORS as error:
             print(error, file=sys.stderr)
@@ -106,6 +112,9 @@ def read() -> list[int]:
 def perform(call: Call) -> object:
     if call["f"] == "read":
         return read()
+    if "--updates=yes" in sys.argv and call["value"] % 5 == 0:
+        config = CONFIG | {"description": str(call["value"])}
+        request(f"$JS.API.STREAM.UPDATE.{STREAM}", config)
     request(STREAM, call["value"])
     return call["value"]
 

@@ -10,6 +10,7 @@ use crate::common::Folder;
 
 pub fn all() -> Vec<Trial> {
     trials![
+        the_guide_shows_what_is_printed,
         each_failure_has_the_mildest_fault_that_causes_it,
         a_failure_is_listed_once_and_saved_with_a_page,
         the_result_depends_on_neither_the_jobs_nor_the_folder,
@@ -62,6 +63,10 @@ fn crash(options: &str, command: &str) -> String {
 fn report(folder: &Folder, (options, command): (&str, &str), status: i32) -> Value {
     let printed = folder.expect(&crash(&format!("--json {options}"), command), status, "");
     serde_json::from_str(&printed).unwrap()
+}
+
+fn the_guide_shows_what_is_printed() {
+    Folder::new().expect_as_on_page(include_str!("../../../docs/crashes.md"));
 }
 
 fn each_failure_has_the_mildest_fault_that_causes_it() {

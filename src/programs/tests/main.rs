@@ -16,6 +16,7 @@ mod bad_input;
 mod clusters;
 mod common;
 mod crash;
+mod crash_bugs;
 mod durable_node;
 mod faults;
 mod findings;
@@ -69,6 +70,7 @@ fn main() -> ExitCode {
         bad_input::all,
         clusters::all,
         crash::all,
+        crash_bugs::all,
         faults::all,
         findings::all,
         harness::all,
