@@ -9,6 +9,7 @@
 
 mod aimer;
 mod draw;
+mod scope;
 
 use seedbed_supervisor::point::DiskError;
 use serde::{Deserialize, Serialize};
@@ -17,7 +18,8 @@ use super::plan::{Period, PlannedFault};
 use super::points::CrashPoint;
 use super::settings::{Nemesis, SECONDS_MAX, Settings};
 use super::time::{self, MILLISECOND, Time};
-pub use aimer::{Aimer, BOOT_END, Scope, Strike};
+pub use aimer::{Aimer, BOOT_END, Strike};
+pub use scope::Scope;
 
 /// Why a test with the fault `disk-error` is vacuous, if none has been tested.
 pub const NO_DISK_ERROR: &str = "no disk-error is tested: that needs a write or a sync in a node's \

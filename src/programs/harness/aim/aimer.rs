@@ -8,30 +8,15 @@ use std::rc::Rc;
 use seedbed_supervisor::point::{CallKind, Decision, DiskError, Observer, Point};
 
 use super::draw::{Choice, Draw, Visit};
+use super::scope::Scope;
 use super::{AimedFault, Aims, Effect, Hit, Source};
-use crate::harness::points::{Context, CrashPoint, Pattern, Reached, Stage};
-use crate::harness::settings::{Nemesis, Settings};
+use crate::harness::points::{Context, CrashPoint, Reached, Stage};
+use crate::harness::settings::Nemesis;
 use crate::harness::time::{MILLISECOND, Time};
 
 /// The time for which a node's boot or recovery may go on after the node is ready. Many servers
 /// listen first, and then write their files.
 pub const BOOT_END: Time = 200 * MILLISECOND;
-
-/// What the aimed faults of a run depend on, besides the points. Times count from the beginning of
-/// the load.
-pub struct Scope {
-    pub settings: Settings,
-    pub seed: u64,
-    /// The nodes that aimed faults may hit.
-    pub nodes: Vec<usize>,
-    pub spared: Vec<Pattern>,
-    /// The length of the load.
-    pub duration: Time,
-    /// The times of the planned calls.
-    pub call_times: Vec<Time>,
-    /// The kind and the period of each random fault.
-    pub random_faults: Vec<(Nemesis, Range<Time>)>,
-}
 
 /// An aimed fault that has struck, and that the simulation has yet to carry out.
 pub struct Strike {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use seedbed_supervisor::point::DiskError;
 
-use super::aimer::Scope;
+use super::scope::Scope;
 use super::{Effect, SHORT_OUTAGE};
 use crate::harness::nemesis;
 use crate::harness::points::Stage;

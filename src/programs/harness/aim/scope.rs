@@ -1,0 +1,23 @@
+//! The settings and the plan of a run, as far as they concern its aimed faults.
+
+use std::ops::Range;
+
+use crate::harness::points::Pattern;
+use crate::harness::settings::{Nemesis, Settings};
+use crate::harness::time::Time;
+
+/// What the aimed faults of a run depend on, besides the points. Times count from the beginning of
+/// the load.
+pub struct Scope {
+    pub settings: Settings,
+    pub seed: u64,
+    /// The nodes that aimed faults may hit.
+    pub nodes: Vec<usize>,
+    pub spared: Vec<Pattern>,
+    /// The length of the load.
+    pub duration: Time,
+    /// The times of the planned calls.
+    pub call_times: Vec<Time>,
+    /// The kind and the period of each random fault.
+    pub random_faults: Vec<(Nemesis, Range<Time>)>,
+}
