@@ -25,7 +25,7 @@ jobs:
     container: rust:1.95-bookworm
     steps:
       - uses: actions/checkout@v4
-      - if: matrix.part == 'databases'
+      - if: matrix.part == 'databases' || matrix.part == 'crashes'
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/nightly ${{ matrix.part }}
       - uses: actions/upload-artifact@v4

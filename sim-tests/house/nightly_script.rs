@@ -106,8 +106,10 @@ fn each_slow_test_is_in_one_part() {
         let Some((programs, skipped)) = command.split_once(" -- --ignored nightly --skip ") else {
             return command.strip_suffix(" -- --ignored nightly");
         };
-        let rest = format!("{programs} -- --ignored {skipped}");
-        assert!(night.commands.contains(&rest), "no part runs `{rest}`");
+        for filter in skipped.split(" --skip ") {
+            let rest = format!("{programs} -- --ignored {filter}");
+            assert!(night.commands.contains(&rest), "no part runs `{rest}`");
+        }
         Some(programs)
     });
     let words = selections.flat_map(|command| command.split(' '));
