@@ -8,7 +8,9 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 pub use crate::devices::{Boot, Devices};
-pub use crate::namespace::{Mount, Namespace, abandon_ipc_objects, backdate_directory};
+pub use crate::namespace::{
+    Mount, Namespace, abandon_ipc_objects, backdate_directory, times_in_directory,
+};
 pub use crate::output::{Denial, Denied};
 pub use crate::outside::OutsideFiles;
 use crate::platform::{self, Supervisor, WatchdogHandle};

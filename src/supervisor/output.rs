@@ -104,7 +104,9 @@ impl Failure {
     #[doc(hidden)]
     pub fn is_deliberate(&self) -> bool {
         const SIGABRT: i32 = 6;
-        matches!(self, Self::Exited(_) | Self::Killed(SIGABRT))
+        // A shell exits with these statuses if SIGILL, SIGBUS, SIGFPE or SIGSEGV kills its command.
+        !matches!(self, Self::Exited(132 | 135 | 136 | 139))
+            && matches!(self, Self::Exited(_) | Self::Killed(SIGABRT))
     }
 
     /// Whether the program was ended for the time, output or memory that it took.

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use seedbed_supervisor::disk::{LostOperation, copy_directory, digest_of_directory};
-use seedbed_supervisor::local::{Tracer, backdate_directory};
+use seedbed_supervisor::disk::{LostOperation, copy_directory, digest_of_directory, set_modified};
+use seedbed_supervisor::local::{Tracer, backdate_directory, times_in_directory};
+use seedbed_support::digest::digest_of;
 use seedbed_support::output::{FAILURES, unwritable};
 use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
@@ -47,6 +48,14 @@ struct Search<'a> {
     moments: BTreeSet<usize>,
 }
 
+/// Replaces the contents of `file` with garbage, and keeps its time and that of its folder.
+fn garble(file: &Path) -> std::io::Result<()> {
+    let paths = [file, file.parent().unwrap_or(file)];
+    let times = paths.map(|path| path.metadata().and_then(|it| it.modified()));
+    fs::remove_file(file).and_then(|()| fs::write(file, [0xa5; 8192]))?;
+    paths.into_iter().zip(times).try_for_each(|(path, time)| set_modified(path, time?))
+}
+
 impl Search<'_> {
     /// Runs the check in the folder `root`, with the first `promises`, and removes that folder.
     fn check(&self, tracer: &Tracer, root: &Path, promises: usize) -> Result<Ending, String> {
@@ -79,7 +88,8 @@ impl Search<'_> {
     fn produce(&self, tracer: &Tracer, take: &mut dyn FnMut(State) -> bool) -> Result<(), String> {
         let total = self.faults_of_runs().len() * self.moments.len();
         let progress = Progress::start("points", Some(total as u64), self.options.shows_progress);
-        let (mut signatures, mut digests) = (BTreeSet::new(), BTreeMap::new());
+        let (mut signatures, mut digests, mut times) =
+            (BTreeSet::new(), BTreeMap::new(), BTreeSet::new());
         let (mut visited, mut written, mut goes_on) = (BTreeSet::new(), 0, true);
         for fault in self.faults_of_runs() {
             let tried = (&self.recording, &self.moments);
@@ -87,14 +97,19 @@ impl Search<'_> {
                 visited.insert((fault, id.moment));
                 progress.at(visited.len() as u64);
                 let promises = moment.promises.len().min(self.recording.promises.len());
-                if !goes_on || !signatures.insert((image.signature, promises)) {
+                // No signature shows a change of a mode or a time, so each crash is written once.
+                let is_crash = id.fault == Fault::Crash;
+                let is_new = signatures.insert((image.signature, promises));
+                if !goes_on || !(is_new || is_crash && fault == self.faults_of_runs()[0]) {
                     return Ok(());
                 }
                 written += 1;
                 let root = self.workload.scratch.join(format!("state-{written}"));
                 moment.write(image, &root)?;
                 let key = (digest_of_directory(&root).map_err(uncopied)?, promises);
-                if digests.get(&key).is_some_and(|mildest| *mildest <= id.fault) {
+                let has_new_times =
+                    is_crash && times.insert((key, digest_of(&times_in_directory(&root))));
+                if !has_new_times && digests.get(&key).is_some_and(|mildest| *mildest <= id.fault) {
                     scratch::remove(&root);
                 } else {
                     digests.insert(key, id.fault);
@@ -188,14 +203,14 @@ impl Search<'_> {
                           stored something";
             return Ok(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
         }
-        let garble = |folder: &Path| {
+        let garble_all = |folder: &Path| {
             let files = paths.iter().map(|path| folder.join(path));
             for file in files.filter(|it| it.symlink_metadata().is_ok_and(|it| it.is_file())) {
-                let _ = fs::remove_file(&file).and_then(|()| fs::write(&file, [0xa5; 8192]));
+                let _ = garble(&file);
             }
         };
         if self.check_in_copy(self.workload.prepared, &|_| {})?.is_success() {
-            if self.check_in_copy(end, &garble)?.is_success() {
+            if self.check_in_copy(end, &garble_all)?.is_success() {
                 let reason = "the check can't fail: it passes if all that the command writes is \
                               lost, and if all is garbage";
                 return Ok(Verdict::vacuous(Skip::NotApplicable, reason));

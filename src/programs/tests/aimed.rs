@@ -133,6 +133,7 @@ fn a_run_with_a_spared_point_replays() {
 
 fn a_segmentation_fault_after_a_disk_error_is_a_violation() {
     let command = test("none", "--nemesis disk-error --seeds 0..4 --set spared-points=sync");
+    assert!(!seedbed_supervisor::Failure::Exited(139).is_deliberate());
     for (signal, status, text) in [("ABRT", 0, "has exited"), ("SEGV", 1, "killed by SIGSEGV")] {
         let script = format!("(while echo >> a; do sleep 0.1; done; kill -{signal} $$) & :");
         let folder = store_after(&script);

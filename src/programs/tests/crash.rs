@@ -154,6 +154,8 @@ fn files_keep_their_times_from_the_setup_to_the_check() {
     let options = format!("{options} --check '{check}'");
     let replace = "sh -c 'cp source next; sync next; mv next old; sync .; echo made'";
     folder.expect(&crash(&options, replace), 0, "no failure");
+    let touching = replace.replace("mv", "touch old; mv");
+    folder.expect(&crash(&options, &touching), 1, "1. after a crash");
     folder.expect(
         &crash(&options, "sh -c 'cp source old; sync; echo made'"),
         1,

@@ -8,8 +8,11 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use nix::sys::stat::{Mode, SFlag, mknod};
+use nix::fcntl::AT_FDCWD;
+use nix::sys::stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat};
+use nix::sys::time::TimeSpec;
 
 use super::contents::{self, for_each_block};
 use super::inode::{Identity, Inode};
@@ -82,7 +85,7 @@ impl<'a> Copier<'a> {
             fs::set_permissions(to, metadata.permissions())?;
         }
         if metadata.is_dir() || metadata.is_file() {
-            File::open(to)?.set_modified(metadata.modified()?)?;
+            set_modified(to, metadata.modified()?)?;
         }
         self.originals.insert(Identity::of(&to.symlink_metadata()?), file.identity);
         Ok(())
@@ -120,6 +123,12 @@ impl<'a> Copier<'a> {
         let (file, is_exchange) = (self.copy_of(&operation.file)?, operation.is_exchange);
         Ok(DirectoryOperation { file, from, to, displaced, is_exchange })
     }
+}
+
+/// Sets the time of modification of the entry `path`, which need not be readable.
+pub fn set_modified(path: &Path, time: SystemTime) -> io::Result<()> {
+    let time = TimeSpec::from_duration(time.duration_since(UNIX_EPOCH).unwrap_or_default());
+    Ok(utimensat(AT_FDCWD, path, &TimeSpec::UTIME_OMIT, &time, UtimensatFlags::NoFollowSymlink)?)
 }
 
 /// Copies the directory `from` to `to`, without the paths `omitted` below it. A symbolic link into

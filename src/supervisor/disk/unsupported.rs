@@ -62,3 +62,8 @@ pub fn copy_directory(_: &Path, _: &Path, _: &[PathBuf]) -> io::Result<()> {
 pub fn digest_of_directory(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
 }
+
+/// Fails, since only the files of supervised programs need their times set.
+pub fn set_modified(_: &Path, _: std::time::SystemTime) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}

@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
 pub(crate) use inodes::{Inodes, Times};
-pub use stored_times::backdate_directory;
+pub use stored_times::{backdate_directory, times_in_directory};
 
 use crate::disk::{Disk, PowerLoss};
 

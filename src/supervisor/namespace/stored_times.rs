@@ -1,14 +1,14 @@
 //! Virtual times of modification that are stored in the real files, so that they outlast a machine.
 //! Only regular files and directories have such times.
 
-use std::collections::BTreeSet;
-use std::fs::{File, Metadata};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::Metadata;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::{Namespace, Times};
-use crate::disk::{Disk, Image};
+use crate::disk::{Disk, Image, set_modified};
 use crate::identity::Identity;
 use crate::time::{SECOND, Time};
 
@@ -28,13 +28,18 @@ fn entries(directory: &Path) -> Vec<(PathBuf, Metadata)> {
 }
 
 fn store(path: &Path, time: Time) -> io::Result<()> {
-    File::open(path)?
-        .set_modified(UNIX_EPOCH + Duration::from_nanos(time.nanos().try_into().unwrap_or(0)))
+    set_modified(path, UNIX_EPOCH + Duration::from_nanos(time.nanos().try_into().unwrap_or(0)))
 }
 
 fn stored(metadata: &Metadata) -> Time {
     let since_epoch = metadata.modified().ok().and_then(|it| it.duration_since(UNIX_EPOCH).ok());
     Time::from_nanos(since_epoch.map_or(0, |it| it.as_nanos().try_into().unwrap_or(i64::MAX)))
+}
+
+/// The stored times of the files in `directory`, in nanoseconds and in the order of their paths.
+pub fn times_in_directory(directory: &Path) -> Vec<i64> {
+    let entries = BTreeMap::from_iter(entries(directory));
+    entries.values().map(|metadata| stored(metadata).nanos()).collect()
 }
 
 /// Makes the files in `directory` older than any run, and keeps the order of their times.
