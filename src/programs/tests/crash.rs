@@ -14,6 +14,7 @@ pub fn all() -> Vec<Trial> {
         each_failure_has_the_mildest_fault_that_causes_it,
         a_failure_is_listed_once_and_saved_with_a_page,
         the_result_depends_on_neither_the_jobs_nor_the_folder,
+        the_reuse_of_inode_numbers_changes_no_result,
         a_test_without_evidence_does_not_pass,
         a_pass_names_the_faults_that_it_does_not_cover,
         files_keep_their_times_from_the_setup_to_the_check,
@@ -115,6 +116,16 @@ fn the_result_depends_on_neither_the_jobs_nor_the_folder() {
     let command = "sh -c 'for way in right in-place unsynced; do sh save $way; done'";
     let [one, other] = ["--jobs 1", "--jobs 3"].map(|jobs| report(&folder(), (jobs, command), 1));
     assert_eq!(one, other);
+}
+
+/// Linux gives the numbers of the command's removed files to copies, at unpredictable times.
+fn the_reuse_of_inode_numbers_changes_no_result() {
+    let command =
+        "sh -c 'for n in $(seq 12); do : > a; sync .; rm a; sync .; sync .; done; sh save right'";
+    let folder = folder();
+    let states = || report(&folder, ("--no-power-loss", command), 0)["states"].as_u64().unwrap();
+    let counts = [(); 4].map(|()| states());
+    assert_eq!(counts, [counts[0]; 4]);
 }
 
 fn a_test_without_evidence_does_not_pass() {

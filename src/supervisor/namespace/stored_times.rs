@@ -70,27 +70,29 @@ impl Namespace {
     }
 
     /// Gives each file in `directory` the virtual time of the file that `original` names for it.
+    /// A file without an original is older than the run.
     fn store_times_of(
         &self,
         directory: &Path,
-        original: &dyn Fn(Identity) -> Identity,
+        original: &dyn Fn(Identity) -> Option<Identity>,
     ) -> io::Result<()> {
         let Some(private) = &self.private else { return Ok(()) };
         entries(directory).iter().try_for_each(|(path, metadata)| {
-            let times = private.inodes.borrow().times(original(Identity::of(metadata)));
+            let original = original(Identity::of(metadata));
+            let times = original.and_then(|file| private.inodes.borrow().times(file));
             store(path, times.unwrap_or(Times::OLD).modified)
         })
     }
 
     /// Stores the virtual times of the machine's files in `directory`.
     pub fn store_times(&self, directory: &Path) -> io::Result<()> {
-        self.store_times_of(directory, &|file| file)
+        self.store_times_of(directory, &Some)
     }
 
     /// Writes an `image` of the machine's `disk` as [`Disk::write_image`] does, and stores the
     /// virtual times of its files. A power loss undoes no change of a time.
     pub fn write_image(&self, disk: &Disk, image: &Image, to: &Path) -> io::Result<()> {
         let originals = disk.recorder().write_image(image, to)?;
-        self.store_times_of(to, &|copy| originals.get(&copy).copied().unwrap_or(copy))
+        self.store_times_of(to, &|copy| originals.get(&copy).copied())
     }
 }
