@@ -100,8 +100,12 @@ fn a_search_without_time_or_memory_goes_on_by_novelty() {
     let folder = temporary();
     let large = "check raft/ignores-log --set rare_timers=9 --set nodes=6";
     let said = ["violated, as expected", "by novelty", "those of the breadth-first search"];
-    assert_prints(folder.path(), &format!("{large} --for 8s --save a.json"), 0, &said);
+    // The default engine also tries random walks between its levels, and the speed of the machine
+    // decides whether one of them is first. Beside stateright, only the search by novelty runs.
+    let timed = format!("{large} --for 8s --save a.json");
+    assert_prints(folder.path(), &timed, 0, &[said[0], said[2], "a shorter run may exist"]);
     assert_prints(folder.path(), "replay a.json", 0, &["violates"]);
+    assert_prints(folder.path(), &format!("{large} --for 20s --engine stateright-bfs"), 0, &said);
     assert_prints(folder.path(), &format!("{large} --max-bytes 60M"), 0, &said);
     let proved = assert_prints(folder.path(), "check paxos/single-decree --for 1h", 0, &["holds"]);
     assert!(!proved.contains("novelty"), "{proved}");
