@@ -1,6 +1,5 @@
 //! Prepares a process after `exec`, by making system calls in its name.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::os::fd::{AsRawFd, BorrowedFd};
 
@@ -8,11 +7,11 @@ use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::sys::socket::{ControlMessage, MsgFlags, sendmsg};
-use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, SeccompRule, TargetArch};
 use zerocopy::FromZeros;
 
 use super::abi::{Cmsghdr, Msghdr, SockFilter, SockFprog};
 use super::processor;
+use super::seccomp::{self, Trapped};
 use super::shared::Shared;
 use super::sys::PAGE;
 use super::tracee::{Tracee, checked, with_arguments};
@@ -47,22 +46,14 @@ fn scratch(tracee: Tracee, size: usize) -> nix::Result<u64> {
     Ok(ptrace::getregs(tracee.0)?.rsp - size.next_multiple_of(4 * PAGE) as u64)
 }
 
-/// Makes the process of `tracee` and its descendants stop at `rdtsc`, and at the system calls that
-/// the seccomp `rules` select.
+/// Makes the process of `tracee` and its descendants stop at `rdtsc`, and at the `trapped` system
+/// calls.
 ///
 /// Before `exec` this would be too early: a process could not report that its program is missing.
-pub(super) fn install_traps(
-    tracee: Tracee,
-    rules: BTreeMap<i64, Vec<SeccompRule>>,
-) -> io::Result<()> {
-    let filter = SeccompFilter::new(
-        rules,
-        SeccompAction::Allow,
-        SeccompAction::Trace(0),
-        TargetArch::x86_64,
-    )
-    .and_then(BpfProgram::try_from)
-    .map_err(io::Error::other)?;
+pub(super) fn install_traps(tracee: Tracee, trapped: Trapped, rules: Rules) -> io::Result<()> {
+    // The filter is left on the stack, so runs under older rules depend on its bytes.
+    let compile = if rules >= Rules::V4 { seccomp::short_filter } else { seccomp::plain_filter };
+    let filter = compile(trapped)?;
     let code = filter.iter().map(|it| SockFilter { code: it.code, jt: it.jt, jf: it.jf, k: it.k });
     let header = scratch(tracee, size_of::<SockFprog>() + size_of_val(&filter[..]))?;
     let address = header + size_of::<SockFprog>() as u64;
@@ -107,6 +98,18 @@ fn send_descriptor(tracee: Tracee, file: BorrowedFd<'_>) -> nix::Result<u64> {
     tracee.read_value::<u32>(control + size_of::<Cmsghdr>() as u64).map(u64::from)
 }
 
+/// The address of the null that ends the array of pointers at `address`.
+fn end_of_pointers(tracee: Tracee, mut address: u64) -> nix::Result<u64> {
+    loop {
+        // No piece crosses the end of a page, after which the stack may end.
+        let pointers = tracee.read_values::<u64>(address, (PAGE - address as usize % PAGE) / 8)?;
+        match pointers.iter().position(|pointer| *pointer == 0) {
+            Some(index) => return Ok(address + 8 * index as u64),
+            None => address += size_of_val(&pointers[..]) as u64,
+        }
+    }
+}
+
 /// Replaces the vDSO and the random bytes that Linux gives to a new program, and patches the
 /// instructions of its executable that must trap.
 ///
@@ -136,11 +139,9 @@ pub(super) fn prepare_image(
     // The stack has a count, the arguments, a null, the environment, a null, and then pairs.
     let stack = ptrace::getregs(tracee.0)?.rsp;
     let argument_count: u64 = tracee.read_value(stack)?;
-    let mut address = stack + 8 * (argument_count + 2);
-    while tracee.read_value::<u64>(address)? != 0 {
-        address += 8;
-    }
-    for pair in (address + 8..).step_by(16) {
+    let environment = stack + 8 * (argument_count + 2);
+    let pairs = end_of_pointers(tracee, environment)? + 8;
+    for pair in (pairs..).step_by(16) {
         match tracee.read_value::<[u64; 2]>(pair)? {
             [libc::AT_NULL, _] => break,
             [libc::AT_SYSINFO_EHDR, _] => tracee.write_value(pair + 8, &vdso)?,

@@ -16,6 +16,7 @@ mod kernel;
 mod loader;
 mod mappings;
 mod processor;
+mod seccomp;
 mod shared;
 mod shim;
 mod spin;

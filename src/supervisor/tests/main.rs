@@ -7,6 +7,7 @@ mod decoder;
 mod disk;
 mod facts;
 mod failures;
+mod filters;
 mod locks;
 mod loopback;
 mod machines;

@@ -221,7 +221,7 @@ fn spawn(launch: &Launch, devices: &Devices) -> io::Result<(Child, Children)> {
         | Options::PTRACE_O_TRACEFORK
         | Options::PTRACE_O_TRACEEXEC;
     ptrace::setoptions(tracee.0, options).map_err(refused("ptrace"))?;
-    loader::install_traps(tracee, syscalls::trapped(launch.rules, devices))
+    loader::install_traps(tracee, syscalls::trapped(launch.rules, devices), launch.rules)
         .map_err(refused("seccomp"))?;
     Ok((child, children))
 }

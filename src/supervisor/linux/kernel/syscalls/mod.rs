@@ -6,17 +6,15 @@ pub mod page;
 mod row;
 mod table;
 
-use std::collections::BTreeMap;
-
 use nix::errno::Errno;
 use nix::libc;
-use seccompiler::SeccompRule;
 
 use super::Kernel;
 use super::disk::DiskCall;
 use super::thread::{Action, Syscall};
 use crate::Rules;
 use crate::devices::Devices;
+use crate::linux::seccomp::Trapped;
 use filters::Filter;
 use notes::Note;
 use row::{Row, Treatment};
@@ -85,11 +83,10 @@ pub(super) fn denied_call(call: &Syscall, error: Errno, rules: Rules) -> Option<
     is_denied.then_some(row.name)
 }
 
-/// The system calls that stop a thread under the revision `rules` and with `devices`, by their
-/// numbers. If a call has seccomp rules, one of them must match its arguments.
-pub(super) fn trapped(rules: Rules, devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
+/// The system calls that stop a thread under the revision `rules` and with `devices`.
+pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
     let unknown = (0..NUMBERS_END).filter(|number| matches!(row_of(*number).note, Note::Unknown));
-    let mut all = BTreeMap::from_iter(unknown.map(|number| (number, Vec::new())));
+    let mut all = Trapped::from_iter(unknown.map(|number| (number, Vec::new())));
     let has_private_files = devices.namespace.as_ref().is_some_and(|it| it.private.is_some());
     let notes_changes = rules >= Rules::V4 && (has_private_files || devices.outside.is_some());
     for row in TABLE {
