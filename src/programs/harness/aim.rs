@@ -12,6 +12,7 @@ mod draw;
 mod scope;
 
 use seedbed_supervisor::point::DiskError;
+use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use super::plan::{Period, PlannedFault};
@@ -77,6 +78,11 @@ impl Hit {
             }
         }
     }
+}
+
+/// The clause that says what is lost at the end of a disk error, which is so many `pages`.
+pub fn lost_pages(pages: usize) -> String {
+    format!("a failed sync has lost {}", counted(pages, "page"))
 }
 
 /// An aimed fault that a plan lists.

@@ -175,10 +175,10 @@ impl<'a> Host<'a> {
         disk.lose_power(digest_of(&(plan.seed, "power", node as u64, incarnation)))
     }
 
-    /// Makes the pages that the failed syncs of a node have lost read as on its disk. The node must
-    /// be down.
-    pub fn evict_lost_pages(&self, node: usize) -> io::Result<()> {
-        self.slots[node].disk.iter().try_for_each(Disk::evict_lost_pages)
+    /// Makes the pages that the failed syncs of a node have lost read as on its disk, and returns
+    /// their number. The node must be down.
+    pub fn evict_lost_pages(&self, node: usize) -> io::Result<usize> {
+        self.slots[node].disk.iter().map(Disk::evict_lost_pages).sum()
     }
 
     /// The ways in which the nodes have written that a power loss can't undo.

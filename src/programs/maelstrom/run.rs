@@ -1,6 +1,7 @@
 //! The record of a run: its steps, with all that the nodes wrote, and the clients' calls.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
 
 use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use seedbed_supervisor::{Preemption, Switch};
@@ -83,6 +84,9 @@ pub struct Step {
     /// Where the fault that begins in this step has struck, if it was aimed at a point.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hit: Option<Box<Hit>>,
+    /// The number of pages that failed syncs have lost, if a disk error ends in this step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lost_pages: Option<NonZeroUsize>,
 }
 
 /// A call that a client has made in a program's run.

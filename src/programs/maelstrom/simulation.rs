@@ -346,9 +346,19 @@ impl Simulation<'_> {
             *self.steps_taken.entry(at).or_default() += 1;
         }
         self.recorded_bytes += size_of::<Step>();
-        let (sent, stderr, switches, power_loss, hit) = Default::default();
+        let (sent, stderr, switches, power_loss, hit, lost_pages) = Default::default();
         let time = self.now;
-        self.run.steps.push(Step { time, at, event, sent, stderr, switches, power_loss, hit });
+        self.run.steps.push(Step {
+            time,
+            at,
+            event,
+            sent,
+            stderr,
+            switches,
+            power_loss,
+            hit,
+            lost_pages,
+        });
     }
 
     fn current_step(&self) -> usize {

@@ -1,6 +1,6 @@
 //! A run as lines of text.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use seedbed_support::plural::counted;
@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::Trace;
 use super::cluster::Cluster;
-use super::faults::Fault;
 use super::run::{Call, Event, TimedEvent, Timestamp};
+use crate::harness::aim;
 use crate::harness::show::Selection;
 use crate::harness::switches;
 use crate::harness::text::excerpt;
@@ -81,6 +81,9 @@ pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
         Event::DiskChanges { node, loss } => {
             format!("on {}'s disk, {loss}", cluster.name_of(*node))
         }
+        Event::LostPages { node, pages } => {
+            format!("on {}'s disk, {}", cluster.name_of(*node), aim::lost_pages(*pages))
+        }
         Event::Restart { node } => format!("{} restarts", cluster.name_of(*node)),
         Event::Exit { node, how, .. } => {
             format!("{} {}", cluster.name_of(*node), excerpt(how, 200))
@@ -125,6 +128,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     let (run, &Selection { full, node, .. }) = (&trace.run, selection);
     let is_selected = |other: usize| node.is_none_or(|node| node == other);
     let mut lines: Vec<(Time, u64, String)> = Vec::new();
+    let mut restarts = BTreeMap::new();
     let mut hidden =
         if full { 0 } else { run.preemptions().count().saturating_sub(PREEMPTIONS_MAX) };
     for timed in &run.events {
@@ -132,11 +136,10 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
             hidden -= 1;
             continue;
         }
-        // A log line has no position. At one time, it follows a restart, and precedes all else.
-        let is_restart =
-            matches!(timed.event, Event::Restart { .. } | Event::FaultEnds(Fault::DiskError(_)));
-        let (time, position) =
-            (timed.timestamp.time, if is_restart { 0 } else { timed.timestamp.position });
+        let Timestamp { time, position } = timed.timestamp;
+        if let Event::Restart { node } = timed.event {
+            restarts.insert((node, time), position);
+        }
         lines.extend(event(cluster, timed).map(|text| (time, position, text)));
     }
     let calls = if full { (0..run.calls.len()).collect() } else { listed_calls(trace) };
@@ -167,7 +170,9 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     };
     for line in logs {
         let text = format!("  {} | {}", cluster.name_of(line.node), excerpt(&line.text, 300));
-        lines.push((line.time, 0, text));
+        // A log line has no position. It comes first at its time, unless its node restarts then.
+        let position = restarts.get(&(line.node, line.time)).copied().unwrap_or(0);
+        lines.push((line.time, position, text));
     }
     lines.compact_sort_by_key(|(time, position, _)| (*time, *position));
     let mut lines = Vec::from_iter(

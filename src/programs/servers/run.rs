@@ -62,6 +62,11 @@ pub enum Event {
         node: usize,
         loss: PowerLoss,
     },
+    /// At the end of a disk error, so many `pages` of failed syncs read as on the disk again.
+    LostPages {
+        node: usize,
+        pages: usize,
+    },
     Restart {
         node: usize,
     },
@@ -187,6 +192,7 @@ impl Event {
         match self {
             Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.nodes(),
             Event::DiskChanges { node, .. }
+            | Event::LostPages { node, .. }
             | Event::Restart { node }
             | Event::Leader { node }
             | Event::Switch { node, .. }

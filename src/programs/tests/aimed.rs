@@ -209,10 +209,10 @@ fn a_server_may_exit_at_a_disk_error_but_may_not_repeat_a_failed_sync() {
     folder.write("store.toml", &file);
     folder.expect(&test("none", "--nemesis disk-error --seeds 0..6"), 0, "no violation");
     let printed = folder.expect(&test("repeats-sync", options), 1, "violates \"linearizable\"");
-    assert!(
-        printed.contains(", at sync log") && printed.contains("its disk works again"),
-        "{printed}"
-    );
+    let mut rest = printed.as_str();
+    for text in [", at sync log", "its disk works again", "a failed sync has lost", "s1 restarts"] {
+        rest = rest.split_once(text).unwrap_or_else(|| panic!("{text}: {printed}")).1;
+    }
 }
 
 fn a_disk_error_needs_a_write() {

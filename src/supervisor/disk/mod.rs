@@ -95,9 +95,9 @@ impl Disk {
         self.recorder().lose_power(seed).map(|(loss, _)| loss)
     }
 
-    /// Makes the pages that failed syncs have lost read as on the disk. A power loss does that too.
-    /// No process may be using the disk.
-    pub fn evict_lost_pages(&self) -> io::Result<()> {
+    /// Makes the pages that failed syncs have lost read as on the disk, and returns their number.
+    /// A power loss evicts them too. No process may be using the disk.
+    pub fn evict_lost_pages(&self) -> io::Result<usize> {
         self.recorder().evict_lost_pages()
     }
 

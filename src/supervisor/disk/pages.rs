@@ -103,12 +103,13 @@ impl LostPages {
         dirty.filter_map(|(start, old)| write_of_page(start, &old, length)).collect()
     }
 
-    /// Evicts the lost pages from the cache, so that they read as on the disk. The length of the
-    /// file stays.
-    pub fn evict(&self) -> io::Result<()> {
+    /// Evicts the lost pages from the cache, so that they read as on the disk, and returns their
+    /// number. The length of the file stays.
+    pub fn evict(&self) -> io::Result<usize> {
         let (file, length) = (self.inode.open(true)?, self.inode.metadata()?.len());
-        self.on_disk.range(..length).try_for_each(|(&start, page)| {
-            file.write_all_at(&page[..PAGE.min(length - start) as usize], start)
-        })
+        for (&start, page) in self.on_disk.range(..length) {
+            file.write_all_at(&page[..PAGE.min(length - start) as usize], start)?;
+        }
+        Ok(self.on_disk.range(..length).count())
     }
 }

@@ -24,8 +24,8 @@ impl Recorder {
         Ok(Default::default())
     }
 
-    pub fn evict_lost_pages(&mut self) -> io::Result<()> {
-        Ok(())
+    pub fn evict_lost_pages(&mut self) -> io::Result<usize> {
+        Ok(0)
     }
 
     pub fn image(&mut self, _: u64) -> Image {

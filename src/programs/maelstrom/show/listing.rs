@@ -6,6 +6,7 @@ use seedbed_support::partition::Partition;
 use seedbed_support::plural::counted;
 use serde_json::value::RawValue;
 
+use crate::harness::aim;
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::Names;
 use crate::harness::show::Selection;
@@ -116,7 +117,10 @@ pub fn sentence(run: &Run, step: &Step) -> String {
             let aimed = aimed.map(|(hit, node)| hit.sentence(&run.names.of_node(node)));
             aimed.unwrap_or_else(|| fault(which, true, &run.names)) + &loss.unwrap_or_default()
         }
-        Event::FaultEnds(which) => fault(which, false, &run.names),
+        Event::FaultEnds(which) => {
+            let loss = step.lost_pages.map(|pages| format!(": {}", aim::lost_pages(pages.get())));
+            fault(which, false, &run.names) + &loss.unwrap_or_default()
+        }
         Event::FinalPhase => {
             "the nodes have had time to recover, and the final reads begin".to_owned()
         }

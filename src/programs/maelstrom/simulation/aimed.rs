@@ -1,5 +1,7 @@
 //! Carries out the faults that are aimed at points.
 
+use std::num::NonZeroUsize;
+
 use seedbed_supervisor::Output;
 
 use super::{Pending, Progress, Simulation};
@@ -53,9 +55,13 @@ impl Simulation<'_> {
     /// Kills a node at the end of its disk error. Only a restart shows what the node has lost.
     pub(super) fn end_disk_error(&mut self, node: usize) -> Progress {
         self.crash(node);
-        self.host.evict_lost_pages(node).map_err(|error| {
+        let lost_pages = self.host.evict_lost_pages(node).map_err(|error| {
             let name = self.run.names.of_node(node);
             Stop::Incomplete(format!("the folder of {name} can't be rewritten: {error}"))
-        })
+        })?;
+        self.record(None, Event::FaultEnds(Fault::DiskError { node }));
+        let step = self.run.steps.last_mut().expect("a step has just been recorded");
+        step.lost_pages = NonZeroUsize::new(lost_pages);
+        Ok(())
     }
 }

@@ -273,7 +273,6 @@ impl Simulation<'_> {
         self.unhit.retain(|kind| *kind != fault.kind(false));
         if let Fault::DiskError { node } = fault {
             self.end_disk_error(node)?;
-            self.record(None, Event::FaultEnds(fault));
             let is_down = self.faults.iter().any(|it| it.stops_same_node(Fault::Crash { node }));
             return if is_down { Ok(()) } else { self.boot(node) };
         }

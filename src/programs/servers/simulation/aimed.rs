@@ -82,9 +82,12 @@ impl Simulation<'_> {
     /// again. The pages of its failed syncs then read as on the disk.
     pub(super) fn end_disk_error(&mut self, node: usize) -> Progress {
         self.kill(node);
-        self.machines[node].disk.evict_lost_pages().map_err(|why| {
+        let pages = self.machines[node].disk.evict_lost_pages().map_err(|why| {
             Stop::Unusable(format!("the files of a node can't be rewritten: {why}"))
         })?;
+        if pages > 0 {
+            self.record(Event::LostPages { node, pages });
+        }
         self.start(node)
     }
 }

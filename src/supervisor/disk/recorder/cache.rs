@@ -9,7 +9,7 @@ use super::{Recorder, Sync, Unlogged};
 use crate::disk::contents::{Edit, Undo};
 use crate::disk::inode::{Identity, Inode};
 use crate::disk::log::{BYTES_MAX, Scope};
-use crate::disk::pages::MappedFile;
+use crate::disk::pages::{LostPages, MappedFile};
 use crate::disk::report::{Origin, Uncovered};
 
 /// The most files that are watched for writes through a shared mapping.
@@ -125,10 +125,11 @@ impl Recorder {
         }
     }
 
-    /// Evicts the pages that failed syncs have lost. No process may be using the disk.
-    pub fn evict_lost_pages(&mut self) -> io::Result<()> {
+    /// Evicts the pages that failed syncs have lost, and returns their number. No process may be
+    /// using the disk.
+    pub fn evict_lost_pages(&mut self) -> io::Result<usize> {
         self.log_mapped_writes(Scope::All);
         self.mapped.clear();
-        std::mem::take(&mut self.lost_pages).values().try_for_each(|pages| pages.evict())
+        std::mem::take(&mut self.lost_pages).values().map(LostPages::evict).sum()
     }
 }

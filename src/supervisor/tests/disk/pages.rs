@@ -84,7 +84,7 @@ fn a_failed_sync_loses_pages_that_no_later_sync_writes_unless_they_are_written_a
         ("append f a; failing fsync f; append f b; fsync f", &["f=o*8192ab"]),
         ("failing write-dsync f a", &[OLD, "f=ao*8191"]),
     ];
-    let evict = |disk: &Disk, _| disk.evict_lost_pages().unwrap();
+    let evict = |disk: &Disk, _| _ = disk.evict_lost_pages().unwrap();
     with_machine(posix, |machine| assert_outcomes(machine, evict, cases));
     with_machine(journaled, |machine| assert_outcomes(machine, power_loss, cases));
 }
