@@ -17,8 +17,8 @@ use super::verdict::Verdict;
 /// The failures that violate one property after a fault at one point.
 pub struct Group<'a, T: Show> {
     pub property: String,
-    /// The last aimed fault that the shrunk run of the first failure has, with the key of its
-    /// point; `None` if that run has none.
+    /// The last aimed fault that the first failure needs, with the key of its point; `None` if it
+    /// needs none.
     pub fault: Option<Hit>,
     /// The seeds that fail in this way.
     pub seeds: Vec<u64>,
@@ -43,6 +43,21 @@ pub struct Failures<'a, T: Show> {
     pub rest: Option<Report<'a, T>>,
     /// The first seed that has not run.
     pub end: u64,
+}
+
+/// The last aimed fault of `trace` without which its property is not violated; `None` if the
+/// failure needs none. A run that is not fully shrunk may have later ones.
+fn last_needed_fault<T: Show>(
+    (test, programs): (&T, &T::Programs),
+    trace: &Trace<T>,
+) -> Result<Option<AimedFault>, String> {
+    let mut plan = trace.plan.clone();
+    while let Some(fault) = T::aims(&mut plan).faults.pop() {
+        if Trace::record(test, programs, &plan)?.property() != trace.property() {
+            return Ok(Some(fault));
+        }
+    }
+    Ok(None)
 }
 
 impl<'a, T: Show> Failures<'a, T> {
@@ -107,7 +122,7 @@ impl<'a, T: Show> Failures<'a, T> {
         report.shrink(budget);
         let trace = report.campaign.shown.as_mut().expect("a violation has a trace");
         let property = trace.property().unwrap_or_default().to_owned();
-        let last = T::aims(&mut trace.plan).faults.last().cloned();
+        let last = last_needed_fault((test, programs), trace)?;
         let is_known = |group: &Group<'a, T>| {
             group.property == property
                 && last.as_ref().map_or(group.fault.is_none(), |fault| group.has(fault))

@@ -152,6 +152,11 @@ fn keep_going_groups_failures_by_their_points() {
     assert!(of("recovery")["seeds"].as_array().unwrap().len() > 1, "{found}");
     assert_eq!(found["all_seeds"], "12..16");
     folder.expect(&format!("{command} --jobs 1"), 1, "2 distinct failures in the seeds 12..16");
+    // A run that is not shrunk has later faults, which its failure does not need.
+    let options = "--nemesis power-loss --seeds 0..3 --keep-going --max-steps 0 --set syncs=no";
+    let unshrunk = report(&folder, &test("none", options), 1);
+    let failures = unshrunk["failures"].as_array().unwrap();
+    assert!(failures.iter().any(|it| it["fault"].is_null()), "{unshrunk}");
     folder.expect(
         &test("none", "--nemesis crash --seeds 0..2 --keep-going"),
         0,
