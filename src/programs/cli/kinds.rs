@@ -9,6 +9,7 @@ use seedbed_support::output::FAILURES;
 
 use super::cluster_settings;
 use super::options::{TestOptions, is_given};
+use crate::harness::points::SPARED_POINTS;
 use crate::harness::settings::{Nemesis, name_of};
 use crate::harness::shard::Divide;
 use crate::harness::show::{Selection, Show};
@@ -18,7 +19,7 @@ use crate::harness::text::quoted;
 use crate::maelstrom::show::diagram;
 use crate::maelstrom::{self, Mode};
 use crate::servers::cluster::{Cluster, Source};
-use crate::servers::{self, page};
+use crate::servers::{self, overrides, page};
 
 /// A kind of test, as the commands know it.
 pub trait Kind: Show + Divide {
@@ -110,10 +111,18 @@ pub fn program_test(
     options: &TestOptions,
     matches: &ArgMatches,
 ) -> Result<maelstrom::Test, String> {
-    if !options.set.is_empty() {
-        return Err("`--set` needs a cluster file, whose name ends in .toml".to_owned());
+    let mut settings = options.settings_with_nodes(is_given(matches, "node_count"));
+    for setting in &options.set {
+        settings.spared_points = match setting.split_once('=') {
+            Some((key, list)) if key.replace('_', "-") == SPARED_POINTS => overrides::points(list),
+            _ => {
+                return Err(format!(
+                    "`--set` needs a cluster file, whose name ends in .toml. A program has only \
+                     `--set {SPARED_POINTS}=POINTS`"
+                ));
+            }
+        };
     }
-    let settings = options.settings_with_nodes(is_given(matches, "node_count"));
     maelstrom::Test::new(options.command(), settings, options.limits(), mode(options)?)
 }
 

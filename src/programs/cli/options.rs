@@ -94,7 +94,8 @@ pub struct TestOptions {
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
     /// For a cluster: changes a parameter of its file, one of its top-level keys such as
-    /// `recovery`, or the targets of faults, as in spared_nodes=[n1]
+    /// `recovery`, or the targets of faults, as in spared_nodes=[n1]. A program has only
+    /// `spared-points`
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// Runs only part I of N of the seeds, and writes a file for `merge`

@@ -16,7 +16,7 @@ use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use super::plan::{Period, PlannedFault};
-use super::points::CrashPoint;
+use super::points::{CrashPoint, Pattern};
 use super::settings::{Nemesis, SECONDS_MAX, Settings};
 use super::time::{self, MILLISECOND, Time};
 pub use aimer::{Aimer, BOOT_END, Strike};
@@ -127,17 +127,18 @@ pub struct Aims {
 
 impl Aims {
     /// The aimed faults of a seed. `faults` are its random faults of any `kind`, which may hit
-    /// `nodes` nodes.
+    /// `nodes` nodes. No fault strikes at the `spared` points.
     ///
     /// A single node that is down for half of the load seldom gets to a compaction or a snapshot.
     /// So in odd seeds, its random crashes and power losses are made short.
     pub fn of_seed<F>(
         settings: &Settings,
-        (seed, nodes): (u64, usize),
+        (seed, nodes, spared): (u64, usize, &[Pattern]),
         faults: &mut [PlannedFault<F>],
         kind: fn(&F) -> Nemesis,
     ) -> Aims {
-        if !KINDS.iter().any(|kind| settings.nemesis.contains(kind)) {
+        let has_kind = KINDS.iter().any(|kind| settings.nemesis.contains(kind));
+        if !has_kind || spared.iter().any(Pattern::is_all) {
             return Aims::default();
         }
         let is_shortened = |planned: &&mut PlannedFault<F>| {

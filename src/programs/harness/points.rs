@@ -7,6 +7,9 @@ use seedbed_supervisor::point::{CallKind, Point};
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
+/// The setting that names the points at which no fault strikes.
+pub const SPARED_POINTS: &str = "spared-points";
+
 /// The most distinct points that the totals of a test have.
 const COUNTED_MAX: usize = 10_000;
 
@@ -232,7 +235,7 @@ pub struct Pattern {
 impl Pattern {
     /// Parses `first-boot`, `recovery`, `all`, or a point as a listing has it. Any number in a path
     /// stands for all numbers, and the end of a point may be left out.
-    pub fn parse(text: &str) -> Result<Pattern, String> {
+    fn parse(text: &str) -> Result<Pattern, String> {
         let of_stage = |stage| Ok(Pattern { stage, ..Pattern::default() });
         let text = match text.trim() {
             "all" => return of_stage(None),
@@ -253,6 +256,13 @@ impl Pattern {
             Some(call.trim_end_matches([' ', ','])).filter(|it| !it.is_empty() || after.is_none());
         let [call, after] = [call, after].map(|part| part.map(CallPattern::parse).transpose());
         Ok(Pattern { stage, call: call?, after: after? })
+    }
+
+    /// Parses all items of `spared-points`.
+    pub fn parse_all(items: &[String]) -> Result<Vec<Pattern>, String> {
+        let parse = |item: &String| Pattern::parse(item);
+        let patterns: Result<_, _> = items.iter().map(parse).collect();
+        patterns.map_err(|why| format!("`{SPARED_POINTS}`: {why}"))
     }
 
     /// Whether the pattern matches every point.

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
+use super::points::Pattern;
 use super::time::{MILLISECOND, SECOND, Time};
 use super::topology::Topology;
 
@@ -217,6 +218,10 @@ pub struct Settings {
     #[cfg_attr(feature = "cli", arg(value_delimiter = ','))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nemesis_targets: Vec<Target>,
+    /// The points of a program at which no fault strikes. A cluster has them among its targets.
+    #[cfg_attr(feature = "cli", arg(skip))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub spared_points: Vec<String>,
     /// The kinds of partition [default: the first four]
     ///
     /// `isolate` cuts off one node, and `minority-third` less than a third of the nodes. `split`
@@ -299,6 +304,7 @@ impl Default for Settings {
             nemesis: Vec::new(),
             nemesis_interval: 10.0,
             nemesis_targets: Vec::new(),
+            spared_points: Vec::new(),
             partition_kinds: Vec::new(),
             topology: Topology::Grid,
             availability: 0.0,
@@ -325,6 +331,7 @@ impl Settings {
             return Err("`--partition-kinds` has no effect without `--nemesis partition`".into());
         }
         self.validate_targets()?;
+        Pattern::parse_all(&self.spared_points)?;
         #[cfg(feature = "judge")]
         self.validate_models()?;
         Ok(())

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::harness::aim::{Aims, Scope};
 use crate::harness::nemesis::{self, Fault};
 use crate::harness::plan::{self, Period, PlannedFault};
+use crate::harness::points::Pattern;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
 use crate::harness::random::Random;
 use crate::harness::settings::{CLIENTS_MAX, NODES_MAX, SECONDS_MAX, Settings};
@@ -150,7 +151,8 @@ impl Plan {
     /// Lets the run draw faults that are aimed at points.
     pub fn add_aims(&mut self, settings: &Settings) {
         let kind = |fault: &Fault| fault.kind(false);
-        self.aims = Aims::of_seed(settings, (self.seed, self.nodes), &mut self.faults, kind);
+        let (spared, faults) = (self.scope(settings).spared, &mut self.faults);
+        self.aims = Aims::of_seed(settings, (self.seed, self.nodes, &spared), faults, kind);
     }
 
     /// What the aimed faults of this plan depend on.
@@ -160,7 +162,7 @@ impl Plan {
             settings: settings.clone(),
             seed: self.seed,
             nodes: (0..self.nodes).collect(),
-            spared: Vec::new(),
+            spared: Pattern::parse_all(&settings.spared_points).unwrap_or_default(),
             duration: self.duration,
             call_times: self.calls.iter().map(|call| call.time).collect(),
             random_faults: self

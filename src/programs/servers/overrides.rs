@@ -4,6 +4,7 @@ use seedbed_support::spelling::hint;
 
 use super::file::File;
 use super::targets;
+use crate::harness::points::SPARED_POINTS;
 
 /// The top-level keys of a cluster file that `--set` may change.
 const KEYS: [&str; 6] =
@@ -18,6 +19,12 @@ pub fn misplaced(key: &str, table: &str) -> Option<String> {
 fn items(list: &str) -> Vec<String> {
     let items = list.trim_matches(['[', ']']).split(',').map(|it| it.trim_matches([' ', '"']));
     items.filter(|item| !item.is_empty()).map(Into::into).collect()
+}
+
+/// The items of a list of points, whose names have commas of their own.
+pub fn points(list: &str) -> Vec<String> {
+    let list = list.replace(", after ", " after ").replace(", in its ", "\n in its ");
+    items(&list).into_iter().map(|point| point.replace('\n', ",")).collect()
 }
 
 /// Applies one `--set KEY=VALUE` to a file: changes a parameter, or else a top-level key or the
@@ -47,11 +54,8 @@ pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
             let seconds = value.strip_suffix('s').unwrap_or(value).parse();
             file.recovery = Some(seconds.map_err(|_| takes("a number of seconds"))?);
         }
-        targets::SPARED_POINTS => {
-            // The name of a point has commas of its own.
-            let list = value.replace(", after ", " after ").replace(", in its ", "\n in its ");
-            let points = items(&list).into_iter().map(|point| point.replace('\n', ","));
-            file.faults.insert(targets::SPARED_POINTS.to_owned(), points.collect());
+        SPARED_POINTS => {
+            file.faults.insert(SPARED_POINTS.to_owned(), points(value));
         }
         name if targets::SETTINGS.contains(&name) => {
             file.faults.insert(name.to_owned(), items(value));

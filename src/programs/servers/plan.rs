@@ -10,7 +10,6 @@ use super::faults::{self, Fault};
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
 use crate::harness::plan::{self, Period, PlannedFault};
-use crate::harness::points::Pattern;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, SECONDS_MAX, Settings};
@@ -166,10 +165,8 @@ impl Plan {
             cluster.latencies.get(Random::new(seed, "latency").index(cluster.latencies.len()));
         let (mut faults, targets) =
             (faults::draw(cluster, settings, seed, duration), &cluster.targets);
-        let aims = match targets.spared_points.iter().any(Pattern::is_all) {
-            true => Aims::default(),
-            false => Aims::of_seed(settings, (seed, targets.nodes.len()), &mut faults, Fault::kind),
-        };
+        let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
+        let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
         Plan {
             seed,
             clients: cluster.clients().collect(),

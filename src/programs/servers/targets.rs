@@ -4,14 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_support::spelling::hint;
 
-use crate::harness::points::Pattern;
+use crate::harness::points::{Pattern, SPARED_POINTS};
 
 /// The keys of the table `[faults]` of a cluster file, which `--set` may also change.
 pub const SETTINGS: [&str; 6] =
     ["faulty-nodes", "spared-nodes", "faulty-links", "spared-links", "crash-stop", SPARED_POINTS];
-
-/// The key of `[faults]` for the points at which no fault strikes.
-pub const SPARED_POINTS: &str = "spared-points";
 
 /// A directed link: the index of the node that sends, and that of the node that receives.
 pub type Link = [usize; 2];
@@ -82,10 +79,9 @@ impl Targets {
         let spared = nodes("spared-nodes")?.unwrap_or_default();
         let is_faulty =
             |node: &usize| faulty.as_ref().map_or(*node < servers, |it| it.contains(node));
-        let points = settings.get(SPARED_POINTS).into_iter().flatten();
-        let spared_points: Result<_, _> = points.map(|text| Pattern::parse(text)).collect();
+        let points = settings.get(SPARED_POINTS).map_or(&[][..], Vec::as_slice);
         Ok(Targets {
-            spared_points: spared_points.map_err(|why| format!("`{SPARED_POINTS}`: {why}"))?,
+            spared_points: Pattern::parse_all(points)?,
             nodes: (0..names.len()).filter(|it| is_faulty(it) && !spared.contains(it)).collect(),
             crash_stop: nodes("crash-stop")?.unwrap_or_default(),
             named,

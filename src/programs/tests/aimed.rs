@@ -245,6 +245,15 @@ fn a_program_is_crashed_between_two_calls() {
     let replayed = folder.expect("replay run.json --confirm-command", 0, sentence);
     assert!(!replayed.contains("differ"), "{replayed}");
     folder.expect(&program("--nemesis crash --seeds 0..10 --repeat 2", "none"), 0, "faults hit");
+
+    let sparing = |points: &str| {
+        let options = format!("--nemesis crash --seeds 0..10 --set 'spared-points={points}'");
+        program(&options, "in-place")
+    };
+    folder.expect(&sparing("write set, after truncate set"), 0, "and spare ");
+    assert!(!folder.expect(&sparing("all"), 0, "no violation").contains("faults hit"));
+    folder.expect(&sparing("recovery"), 1, sentence);
+    folder.expect(&sparing("boot"), 2, "`boot` names no point");
 }
 
 fn a_program_may_exit_at_a_disk_error_but_may_not_ignore_it() {
