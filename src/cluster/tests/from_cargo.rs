@@ -209,6 +209,11 @@ fn a_kept_failure_is_found_again_after_an_edit() {
     fs::write(&path, file.to_string()).unwrap();
     package.expect(&[], true, "its test has ended before its cluster");
     package.expect(&unnoticed_bug, false, "in the regression trace");
+    // The trace of a cluster with other targets of faults says nothing about this one.
+    assert!(file["settings"].is_object(), "{file}");
+    file["settings"]["nemesis_targets"] = ["all"].into();
+    fs::write(&path, file.to_string()).unwrap();
+    package.expect(&unnoticed_bug, true, "its test has ended before its cluster");
     fs::write(&path, &file.to_string()[..100]).unwrap();
     package.expect(&[], false, "restore it from version control");
 }
