@@ -326,6 +326,14 @@ impl Recorder {
         self.directory.iter().chain(&self.further_directories).any(|it| real.starts_with(it))
     }
 
+    /// Whether the file that `/proc` shows as `real` is on another file system than the disk,
+    /// because it is in memory. So are pipes, and a machine's directories beside the disk's.
+    pub fn is_in_memory(&self, real: &Path) -> bool {
+        let is_beside = self.shown(real).strip_prefix("..").is_ok_and(|it| it != Path::new(""));
+        let is_volatile = !real.is_absolute() || VOLATILE.iter().any(|it| real.starts_with(it));
+        self.is_recording() && !self.contains(real) && (is_beside || is_volatile)
+    }
+
     fn outside(&self, real: &Path) -> Unlogged {
         match VOLATILE.iter().any(|it| real.starts_with(it)) && !real.starts_with(SHARED_MEMORY) {
             true => Unlogged::Volatile,

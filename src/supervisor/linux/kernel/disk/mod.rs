@@ -8,6 +8,8 @@ mod mappings;
 mod paths;
 mod writes;
 
+use std::fs;
+
 use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
@@ -17,7 +19,8 @@ use rand_chacha::rand_core::Rng;
 use super::Kernel;
 use super::jitter::Jitter;
 use super::thread::{Action, Event, Syscall, Wait};
-use crate::disk::{Identity, Recorder, Scope};
+use crate::Rules;
+use crate::disk::{Identity, Recorder, Scope, path_of};
 use crate::time::{MICROSECOND, Time};
 pub(super) use mappings::synced_mapping;
 pub(super) use writes::written_file;
@@ -85,7 +88,13 @@ impl Kernel {
     fn sync(&mut self, call: &Syscall, recorder: &mut Recorder) -> Result<Option<Action>> {
         let scope = match call.number() {
             SYS_sync => Some(Scope::All),
-            SYS_syncfs => self.file(call).map(|_| Some(Scope::All))?,
+            SYS_syncfs => {
+                let real = fs::read_link(path_of(&self.file(call)?.fd)).unwrap_or_default();
+                if self.rules >= Rules::V4 && recorder.is_in_memory(&real) {
+                    return Ok(Some(Action::Return(0)));
+                }
+                Some(Scope::All)
+            }
             // This call writes no metadata, and does not flush the disk's cache.
             SYS_sync_file_range => return self.file(call).map(|_| Some(Action::Return(0))),
             SYS_msync => synced_mapping(call).and_then(|range| {
