@@ -70,7 +70,9 @@ impl<'a> Machine<'a> {
     pub fn new(test: &'a Test, tracer: &'a Tracer, root: &'a Path) -> Result<Machine<'a>, String> {
         let (folder, memory) = (root.join(FOLDER), root.join("shm"));
         let created = [&folder, &memory].into_iter().try_for_each(fs::create_dir_all);
-        let mounts = vec![Mount::new(shown_folder(test), folder), Mount::new("/dev/shm", memory)];
+        let mut copy = Mount::new(shown_folder(test), folder);
+        copy.hides_original = test.folder.is_some();
+        let mounts = vec![copy, Mount::new("/dev/shm", memory)];
         let namespace = created
             .and_then(|()| Namespace::new("localhost", mounts).with_private_files(root))
             .map_err(|error| format!("the files of a command can't be prepared: {error}"))?

@@ -32,12 +32,20 @@ pub struct Mount {
     /// Whether the files that the program opens under this mount count as its
     /// [inputs](Namespace::inputs).
     pub has_inputs: bool,
+    /// Whether the host has files at `point`, which must stay hidden even from a path that leads
+    /// there through one of the host's symbolic links. This needs private files, and costs time.
+    pub hides_original: bool,
 }
 
 impl Mount {
     /// A mount that shows `source` at `point`, and whose files don't count as inputs.
     pub fn new(point: impl Into<PathBuf>, source: impl Into<PathBuf>) -> Self {
-        Self { point: point.into(), source: source.into(), has_inputs: false }
+        Self {
+            point: point.into(),
+            source: source.into(),
+            has_inputs: false,
+            hides_original: false,
+        }
     }
 }
 

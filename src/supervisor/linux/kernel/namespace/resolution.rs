@@ -13,9 +13,9 @@ use nix::libc::*;
 
 use super::{is_generated, joined};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::path_requests::{Access, own_link};
+use crate::linux::kernel::path_requests::{Access, own_link, real_path};
 use crate::linux::kernel::thread::Syscall;
-use crate::namespace::TMP;
+use crate::namespace::{Namespace, TMP};
 
 /// The descriptor of the directory where the path in the argument `index` of `call` starts.
 fn start_of(call: &Syscall, index: usize) -> i32 {
@@ -65,6 +65,46 @@ fn access_of(call: &Syscall, index: usize) -> Result<Access> {
     })
 }
 
+/// Whether `call` follows a symbolic link that is the last name of its path.
+fn follows_last_link(call: &Syscall, access: Access) -> bool {
+    let lacks = |index: usize, flag: i32| call.arguments()[index] as i32 & flag == 0;
+    match call.number() {
+        SYS_lstat | SYS_readlink | SYS_readlinkat | SYS_lchown | SYS_lgetxattr | SYS_llistxattr
+        | SYS_lsetxattr | SYS_lremovexattr => false,
+        SYS_open => lacks(1, O_NOFOLLOW),
+        SYS_openat => lacks(2, O_NOFOLLOW),
+        SYS_statx => lacks(2, AT_SYMLINK_NOFOLLOW),
+        SYS_newfstatat | SYS_utimensat => lacks(3, AT_SYMLINK_NOFOLLOW),
+        SYS_fchownat => lacks(4, AT_SYMLINK_NOFOLLOW),
+        _ => access != Access::Remove,
+    }
+}
+
+impl Namespace {
+    /// The path in a mount that hides its original, to which the host's symbolic links lead the
+    /// absolute path `shown`; `None` if they don't. The last name counts only if `follows_last`.
+    fn behind_links(&self, shown: &Path, follows_last: bool) -> Option<PathBuf> {
+        let point = &self.mounts.iter().find(|mount| mount.hides_original)?.point;
+        if shown.starts_with(point) {
+            return None;
+        }
+        let (mut walked, mut rest) = (PathBuf::new(), shown.components());
+        while let Some(name) = rest.next() {
+            walked.push(name);
+            let is_followed = follows_last || rest.clone().next().is_some();
+            if is_followed && walked.symlink_metadata().is_ok_and(|it| it.is_symlink()) {
+                // The target may exist only in the mount.
+                let dangling = || real_path(&walked.parent()?.join(walked.read_link().ok()?));
+                walked = walked.canonicalize().ok().or_else(dangling)?;
+            }
+            if walked.starts_with(point) {
+                return Some(joined(&walked, rest.as_path()));
+            }
+        }
+        None
+    }
+}
+
 impl Kernel {
     /// The real path for `path`, which is the argument `index` of `call`; `None` if Linux finds the
     /// same file by `path` itself.
@@ -76,6 +116,10 @@ impl Kernel {
     ) -> Result<Option<PathBuf>> {
         let is_target = matches!(call.number(), SYS_symlink | SYS_symlinkat) && index == 0;
         if is_target {
+            let behind = self.namespace().behind_links(path, true).filter(|_| path.is_absolute());
+            if let Some(real) = behind.and_then(|shown| self.namespace().resolve(&shown)) {
+                return Ok(Some(real));
+            }
             let has_parents = path.components().any(|it| it == Component::ParentDir);
             let private = self.private_files().filter(|_| !has_parents);
             let real = private.and_then(|it| it.locate(path, Access::Remove)).or_else(|| {
@@ -149,6 +193,8 @@ impl Kernel {
             // Linux would follow this link to the host's `/proc`.
             return self.generate(call, "/proc/mounts".as_ref());
         }
+        let behind = self.namespace().behind_links(shown, follows_last_link(call, access));
+        let shown = behind.as_deref().unwrap_or(shown);
         let is_directory = || shown.is_dir() && shown.canonicalize().is_ok_and(|it| it == shown);
         let is_copied = holds && shown.starts_with(TMP) && is_directory();
         let access = if is_copied { Access::Change } else { access };
