@@ -22,6 +22,14 @@ pub enum CallKind {
     Rename,
     /// The call removes a file or a directory.
     Remove,
+    /// The call changes the permissions of a file.
+    Chmod,
+    /// The call changes the owner or the group of a file.
+    Chown,
+    /// The call sets the times of a file.
+    Touch,
+    /// The call sets or removes an extended attribute.
+    Setxattr,
     /// The call makes changes durable. Its point is at the end of its wait for the disk.
     Sync,
     /// The call writes to an Internet socket, or to the standard output of a program that has no
@@ -31,13 +39,17 @@ pub enum CallKind {
 
 impl CallKind {
     /// All kinds of call.
-    pub const ALL: [CallKind; 8] = [
+    pub const ALL: [CallKind; 12] = [
         CallKind::Create,
         CallKind::Write,
         CallKind::Truncate,
         CallKind::Allocate,
         CallKind::Rename,
         CallKind::Remove,
+        CallKind::Chmod,
+        CallKind::Chown,
+        CallKind::Touch,
+        CallKind::Setxattr,
         CallKind::Sync,
         CallKind::Send,
     ];
@@ -51,6 +63,10 @@ impl CallKind {
             CallKind::Allocate => "allocate",
             CallKind::Rename => "rename",
             CallKind::Remove => "remove",
+            CallKind::Chmod => "chmod",
+            CallKind::Chown => "chown",
+            CallKind::Touch => "touch",
+            CallKind::Setxattr => "setxattr",
             CallKind::Sync => "sync",
             CallKind::Send => "send",
         }

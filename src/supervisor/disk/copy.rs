@@ -1,5 +1,5 @@
-//! Copies of directory trees, which keep their hard links, symbolic links, holes, permissions and
-//! times of modification.
+//! Copies of directory trees, which keep their hard links, symbolic links, holes, permissions,
+//! extended attributes and times of modification.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -13,6 +13,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use nix::fcntl::AT_FDCWD;
 use nix::sys::stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat};
 use nix::sys::time::TimeSpec;
+use rustix::fs::{XattrFlags, getxattr, listxattr, setxattr};
 
 use super::contents::{self, for_each_block};
 use super::inode::{Identity, Inode};
@@ -21,6 +22,20 @@ use super::report::Originals;
 
 /// The name under which a file without a name is copied, before the copy loses its name, too.
 const UNNAMED: &str = ".seedbed-unnamed";
+
+/// The readable extended attributes of the file at `path`, by their names.
+fn extended_attributes(path: &Path) -> BTreeMap<Vec<u8>, Vec<u8>> {
+    // The first buffer is usually large enough, and the second one has Linux's limit.
+    let read = |call: &dyn Fn(&mut [u8]) -> rustix::io::Result<usize>| {
+        [256, 65_536].into_iter().find_map(|size| {
+            let mut bytes = vec![0; size];
+            call(&mut bytes).ok().map(|length| bytes[..length].to_vec())
+        })
+    };
+    let names = read(&|buffer| listxattr(path, buffer)).unwrap_or_default();
+    let attribute = |name: &[u8]| Some((name.to_vec(), read(&|it| getxattr(path, name, it))?));
+    names.split(|byte| *byte == 0).filter(|name| !name.is_empty()).filter_map(attribute).collect()
+}
 
 /// A copy of files from one directory to another, which knows the copy of each file.
 pub(super) struct Copier<'a> {
@@ -75,6 +90,10 @@ impl<'a> Copier<'a> {
         }
         // Only root may give a file away.
         let _ = lchown(path, Some(metadata.uid()), Some(metadata.gid()));
+        for (name, value) in extended_attributes(&file.path()) {
+            // The file system of the copy may lack them, and some need privileges.
+            let _ = setxattr(path, &name[..], &value, XattrFlags::empty());
+        }
         if metadata.is_dir() { Ok(()) } else { fs::set_permissions(path, metadata.permissions()) }
     }
 
@@ -149,13 +168,15 @@ pub fn copy_directory(from: &Path, to: &Path, omitted: &[PathBuf]) -> io::Result
     Copier::new(from, to).copy_tree(from, to, omitted)
 }
 
-/// A digest of the names, modes and contents of all files below `directory`. It is the same for a
-/// copy, but only within one process.
+/// A digest of the names, modes, owners, extended attributes and contents of all files below
+/// `directory`. It is the same for a copy, but only within one process.
 pub fn digest_of_directory(directory: &Path) -> io::Result<u64> {
     let (mut hasher, mut unvisited) = (DefaultHasher::new(), BTreeMap::new());
     unvisited.insert(directory.to_owned(), directory.symlink_metadata()?);
     while let Some((path, metadata)) = unvisited.pop_first() {
         (path.strip_prefix(directory).ok(), metadata.mode()).hash(&mut hasher);
+        let attributes = (!metadata.is_symlink()).then(|| extended_attributes(&path));
+        (metadata.uid(), metadata.gid(), attributes).hash(&mut hasher);
         if metadata.is_dir() {
             for entry in path.read_dir()? {
                 let entry = entry?;

@@ -5,6 +5,7 @@
 //! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, `points`
 //! finds those at which faults can strike, and the other modules handle one family of calls each.
 
+mod attribute_requests;
 mod changes;
 mod denials;
 mod descriptors;

@@ -11,11 +11,11 @@ use nix::libc::*;
 use nix::sys::stat::fstat;
 use rand_chacha::rand_core::Rng;
 
-use super::Kernel;
 use super::descriptors::File;
 use super::disk::{DiskCall, synced_mapping, written_file};
 use super::path_requests::{Named, Request, followed, path, real_path, request};
 use super::thread::{Action, Syscall};
+use super::{Kernel, attribute_requests};
 use crate::disk::path_of;
 use crate::namespace::TMP;
 use crate::output::Stream;
@@ -73,6 +73,13 @@ impl Kernel {
             None => self.streams.find(&file) == Some(Stream::Stdout),
         };
         is_send.then_some(Point { kind: CallKind::Send, path: None, to: None })
+    }
+
+    /// The point of a `call` that changes an attribute of a file. Only a machine with private files
+    /// traps all such calls.
+    pub(super) fn point_of_attribute(&self, call: &Syscall) -> Option<Point> {
+        let (attribute, real) = self.private_files().and(attribute_requests::request(call))?;
+        self.point_at(attribute.kind_for(&real.symlink_metadata().ok()?)?, &real)
     }
 
     /// The point of a `call` of this `kind`, whose paths are translated already.

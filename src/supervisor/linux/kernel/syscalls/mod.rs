@@ -133,6 +133,8 @@ impl Kernel {
             action
         } else if let Some(action) = self.namespace_call(call, row.namespace.map(|it| it.1))? {
             action
+        } else if let Some(action) = self.observe(call, &Kernel::point_of_attribute)? {
+            action
         } else if let Some((_, kind)) = row.disk
             && let Some(action) =
                 self.observe(call, &|kernel, call| kernel.point_of_disk_call(call, kind))?
