@@ -85,7 +85,9 @@ impl CrashOptions {
         let unusable =
             |why: &dyn std::fmt::Display| format!("`--folder {}`: {why}", self.folder.display());
         let folder = self.folder.canonicalize().map_err(|error| unusable(&error))?;
-        if !folder.is_dir() || Path::new("/tmp").starts_with(&folder) {
+        if !folder.is_dir() {
+            return Err(unusable(&"it is a file"));
+        } else if Path::new("/tmp").starts_with(&folder) {
             return Err(unusable(
                 &"the commands need a folder of their own, other than / and /tmp",
             ));

@@ -97,7 +97,7 @@ impl Search<'_> {
                 visited.insert((fault, id.moment));
                 progress.at(visited.len() as u64);
                 let promises = moment.promises.len().min(self.recording.promises.len());
-                // No signature shows a change of a mode or a time, so each crash is written once.
+                // No signature shows a change of an attribute, so each crash is written once.
                 let is_crash = id.fault == Fault::Crash;
                 let is_new = signatures.insert((image.signature, promises));
                 if !goes_on || !(is_new || is_crash && fault == self.faults_of_runs()[0]) {
@@ -217,11 +217,11 @@ impl Search<'_> {
             }
             caveats.push("the check also passes if all that the command writes is lost".to_owned());
         }
-        caveats.extend(self.recording.caveats());
-        Ok(match self.moments.len() > calls.len() {
-            true => Verdict::Holds,
-            false => Verdict::incomplete("only a sample of the points is tried"),
-        })
+        caveats.extend(self.recording.caveat());
+        let is_sample = self.moments.len() <= calls.len();
+        let sample = is_sample.then_some("only a sample of the points is tried");
+        let missing = self.recording.missing_evidence().or(sample);
+        Ok(missing.map_or(Verdict::Holds, Verdict::incomplete))
     }
 }
 
@@ -273,6 +273,13 @@ impl Test {
         let workload = Workload { test: self, scratch: scratch.path(), prepared: &prepared };
         let recording = supervised(|tracer| {
             workload.run(tracer, Fault::Crash, &mut |moment| match moment.call {
+                Some(_) if moment.index == self.points_max => {
+                    let most = counted(self.points_max, "point");
+                    (options.warn)(&format!(
+                        "the command has more than {most}, so only a sample can be tried"
+                    ));
+                    Ok(())
+                }
                 Some(_) => Ok(()),
                 None => moment.write(&moment.crash_image(), &end),
             })
@@ -284,12 +291,6 @@ impl Test {
             return Err(format!("without any fault, the check {}", unfaulted.explanation()));
         }
         let (points, tried_points) = (search.recording.calls.len(), search.moments.len() - 1);
-        if tried_points < points {
-            let all = counted(points, "point");
-            (options.warn)(&format!(
-                "the command has {all}, and a sample of {tried_points} is tried"
-            ));
-        }
         let findings = findings::check_all(
             options.jobs,
             &|tracer, take| search.produce(tracer, take),

@@ -41,8 +41,8 @@ pub struct Recording {
     /// The call at each point.
     pub calls: Vec<Point>,
     pub promises: Vec<String>,
-    /// The number of promises that precede the last point.
-    early_promises: usize,
+    /// Whether there are several promises, and none precedes the last point.
+    has_buffered_promises: bool,
     /// Whether a promise was begun before a point, and ended after it.
     has_split_promise: bool,
     /// Whether the command has left a process behind at its exit.
@@ -95,10 +95,8 @@ impl Workload<'_> {
             Some(excess) => Err(format!("the command stores {excess}: let it do less")),
             None => Ok(()),
         };
-        let mut recording = Recording::default();
-        let Recording {
-            calls, promises, early_promises, has_split_promise, leaves_process, ..
-        } = &mut recording;
+        let (mut recording, mut early_promises) = (Recording::default(), 0);
+        let Recording { calls, promises, has_split_promise, leaves_process, .. } = &mut recording;
         let machine = Machine::new(self.test, tracer, &root)?;
         let namespace = &machine.namespace;
         let ending = machine.run((Role::Command, &[]), Some(&disk), &mut |output| {
@@ -124,7 +122,7 @@ impl Workload<'_> {
                 namespace,
             })?;
             calls.push(call.clone());
-            *early_promises = promises.len();
+            early_promises = promises.len();
             Ok(())
         })?;
         if !ending.is_success() {
@@ -132,6 +130,9 @@ impl Workload<'_> {
         }
         check_size()?;
         visit(Moment { index: calls.len(), call: None, promises, disk: &disk, namespace })?;
+        // A closure's promises are never buffered.
+        recording.has_buffered_promises =
+            promises.len() > 1 && early_promises == 0 && !self.test.has_closures;
         // What is beside the folder is in memory, such as `/dev/shm`.
         let is_in_memory =
             |it: &Uncovered| matches!(it, Uncovered::OutsideFolder(path) if path.starts_with(".."));
@@ -183,28 +184,27 @@ impl Moment<'_> {
 }
 
 impl Recording {
-    /// The clauses that say which faults a pass does not cover, because of what the command does.
-    pub fn caveats(&self) -> Vec<String> {
-        let is_buffered = self.promises.len() > 1 && self.early_promises == 0;
-        let fixed = [
-            (
-                is_buffered,
-                "all promises follow the last point, as if the command did not flush them",
-            ),
-            (
-                self.has_split_promise,
-                "a promise counts only from the end of its line, and one is not ended at a point",
-            ),
-            (
-                self.leaves_process,
-                "the command leaves a process behind, whose later writes are not tested",
-            ),
-        ];
-        let mapped = self.mapped.first().map(|name| {
-            format!("no crash is tried between two stores to a shared mapping, as of {name}")
-        });
-        let due = fixed.into_iter().filter(|(is_due, _)| *is_due);
-        due.map(|(_, clause)| clause.to_owned()).chain(mapped).collect()
+    /// Why a search without a failure is no pass, if the command keeps some of its promises or
+    /// writes from being tested.
+    pub fn missing_evidence(&self) -> Option<&'static str> {
+        if self.has_buffered_promises {
+            Some(
+                "all promises follow the last point, as if they were buffered: flush each line, or \
+                 print only one",
+            )
+        } else if self.has_split_promise {
+            Some("a promise is not ended at a point: print each one as a whole line")
+        } else if self.leaves_process {
+            Some("the command leaves a process behind: wait for it, or end it")
+        } else {
+            None
+        }
+    }
+
+    /// The clause that says which faults a pass does not cover, if the command maps a file.
+    pub fn caveat(&self) -> Option<String> {
+        let name = self.mapped.first()?;
+        Some(format!("no crash is tried between two stores to a shared mapping, as of {name}"))
     }
 
     /// The indices of all moments, or of a sample if there are more than `most` points. A sample

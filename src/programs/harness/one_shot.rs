@@ -28,6 +28,7 @@ pub struct Ending {
     pub log: String,
     /// What the supervisor had recently denied the command.
     pub denied: Vec<Denied>,
+    patience: Patience,
 }
 
 impl Ending {
@@ -37,9 +38,9 @@ impl Ending {
 
     /// What the command has done, as the rest of a sentence about it.
     pub fn clause(&self) -> String {
-        self.failure
-            .as_ref()
-            .map_or("hangs, or does not exit in time".to_owned(), Failure::to_string)
+        let Patience { seconds, steps } = self.patience;
+        let hangs = || format!("hangs, or needs more than {seconds} simulated s or {steps} waits");
+        self.failure.as_ref().map_or_else(hangs, Failure::to_string)
     }
 
     /// The `clause`, followed by the denials and the last lines of the log.
@@ -75,7 +76,7 @@ pub fn run_to_exit(
             Some(next) if output.failure.is_none() && steps < patience.steps => now = now.max(next),
             _ => {
                 let denied = output.denials.into_iter().map(|denial| denial.what).collect();
-                return Ok(Ending { failure: output.failure, log, denied });
+                return Ok(Ending { failure: output.failure, log, denied, patience });
             }
         }
     }

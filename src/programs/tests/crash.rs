@@ -1,28 +1,36 @@
 //! `seedbed crash`: its verdicts, its report, and bad input.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
 
-use crate::common::Folder;
+use crate::common::{Folder, python};
 
 pub fn all() -> Vec<Trial> {
-    trials![
+    let mut trials = trials![
         the_guide_shows_what_is_printed,
         each_failure_has_the_mildest_fault_that_causes_it,
         a_failure_is_listed_once_and_saved_with_a_page,
         the_result_depends_on_neither_the_jobs_nor_the_folder,
         the_reuse_of_inode_numbers_changes_no_result,
         a_test_without_evidence_does_not_pass,
-        a_pass_names_the_faults_that_it_does_not_cover,
+        a_pass_without_a_caveat_has_one_line,
         files_keep_their_times_from_the_setup_to_the_check,
+        a_crash_falls_before_a_change_of_a_mode_or_a_time,
+        only_a_sync_of_the_folders_file_system_counts,
         a_test_that_fails_without_a_fault_is_refused,
         a_check_that_hangs_is_a_failure,
         too_much_is_refused_or_sampled,
         the_folder_is_never_changed_and_nothing_is_left,
-    ]
+        no_symbolic_link_leads_to_the_original_folder,
+    ];
+    let with_python = trials![a_crash_falls_before_a_change_of_an_owner_or_an_extended_attribute];
+    trials.extend(with_python.into_iter().map(|trial| trial.with_ignored_flag(true)));
+    trials
 }
 
 /// A script that replaces the file `config`. The argument chooses how.
@@ -136,20 +144,17 @@ fn a_test_without_evidence_does_not_pass() {
         ("--check true", "sh -c 'echo a > /tmp/a; echo saved'", 3, "writes no file in its folder"),
         ("--check true", right, 3, "the check can't fail"),
         ("--check 'grep -q -e old -e new config'", right, 0, "but the check also passes if all"),
-        ("", "sh -c 'sh save right; echo again'", 0, "as if the command did not flush them"),
+        ("", "sh -c 'sh save right; echo again'", 3, "as if they were buffered"),
+        ("", "sh -c 'echo new > n; sync n; printf saved; mv n config; sync .'", 3, "whole line"),
+        ("", "sh -c 'sh save right; (sleep 1; : > config) &'", 3, "leaves a process behind"),
+        ("", "sh -c 'sh save right & wait'", 0, "no failure"),
     ] {
         folder.expect(&crash(options, command), status, text);
     }
 }
 
-fn a_pass_names_the_faults_that_it_does_not_cover() {
+fn a_pass_without_a_caveat_has_one_line() {
     let folder = folder();
-    for (script, caveat) in [
-        ("echo new > n; sync n; printf saved; mv n config; sync .", "not ended at a point"),
-        ("sh save right; (sleep 1; : > config) &", "leaves a process behind"),
-    ] {
-        folder.expect(&crash("", &format!("sh -c '{script}'")), 0, caveat);
-    }
     let printed = folder.expect(&crash("", "sh save right"), 0, "at 5 points");
     assert_eq!(printed.lines().count(), 1, "{printed}");
 }
@@ -174,6 +179,45 @@ fn files_keep_their_times_from_the_setup_to_the_check() {
     );
 }
 
+/// Tests a command that makes a `change` to the new file, at a point with this `verb`. The check
+/// is the command `holds`. Both commands get the file's name.
+fn test_attribute(verb: &str, change: &str, holds: &str) {
+    let folder = folder();
+    let check = format!("{holds} config && grep -qx -e old -e new config");
+    let options = format!("--no-power-loss --setup '{change} config' --check '{check}'");
+    let late = format!("sh -c 'echo new > n; mv n config; {change} config; echo saved'");
+    folder.expect(&crash(&options, &late), 1, &format!("before 4 {verb} config"));
+    let early = format!("sh -c 'echo new > n; {change} n; mv n config; echo saved'");
+    folder.expect(&crash(&options, &early), 0, "no failure");
+}
+
+fn a_crash_falls_before_a_change_of_a_mode_or_a_time() {
+    test_attribute("chmod", "chmod +x", "test -x");
+    test_attribute("touch", "touch -d 2001-01-01", "test save -nt");
+    let unchanged = "sh -c 'chmod u+r config; chown $(id -u) config; sh save right'";
+    folder().expect(&crash("", unchanged), 0, "at 5 points");
+}
+
+fn a_crash_falls_before_a_change_of_an_owner_or_an_extended_attribute() {
+    let call = |function: &str, more: &str| {
+        let code = format!("import os, sys; os.{function}(sys.argv[2], sys.argv[1]{more})");
+        format!("{} -S -c \"{code}\" user.a", python())
+    };
+    test_attribute("setxattr", &call("setxattr", ", bytes(1)"), &call("getxattr", ""));
+    match fs::metadata("/proc/self").unwrap().uid() {
+        0 => test_attribute("chown", "chown 7", "! test -O"),
+        _ => eprintln!("`chown` is not tested, because that needs root"),
+    }
+}
+
+fn only_a_sync_of_the_folders_file_system_counts() {
+    let folder = folder();
+    for (path, status) in [(".", 0), ("/tmp", 0), ("/", 0), ("/dev/shm", 1), ("/proc", 1)] {
+        let script = format!("echo new > n; sync -f {path}; mv n config; sync -f {path}; echo a");
+        folder.expect(&crash("", &format!("sh -c '{script}'")), status, "");
+    }
+}
+
 fn a_test_that_fails_without_a_fault_is_refused() {
     let (folder, right) = (folder(), "sh save right");
     for (options, command, text) in [
@@ -193,6 +237,7 @@ fn a_test_that_fails_without_a_fault_is_refused() {
         folder.expect(&crash(options, command), 2, text);
     }
     folder.expect("crash --folder missing --check true -- true", 2, "`--folder missing`");
+    folder.expect("crash --folder work/save --check true -- true", 2, "it is a file");
     folder.expect("crash --folder /tmp --check true -- true", 2, "a folder of their own");
 }
 
@@ -206,11 +251,13 @@ fn a_check_that_hangs_is_a_failure() {
 }
 
 fn too_much_is_refused_or_sampled() {
-    let (folder, check) = (folder(), "--check 'grep -q . config'");
+    let (folder, check) = (folder(), "--check '! grep -aqsvx \"[0-9]*\" log'");
     let many =
         |count: u32| format!("sh -c 'for n in $(seq {count}); do echo $n >> log; done; echo a'");
     let sample = format!("{check} --no-power-loss --points 5");
-    folder.expect(&crash(&sample, &many(50)), 3, "the command has 51 points, and a sample of 5");
+    for text in ["more than 5 points, so only a sample", "incomplete after 6 states at 5 of 51"] {
+        folder.expect(&crash(&sample, &many(50)), 3, text);
+    }
     folder.expect(&crash(check, &many(1_000_000)), 2, "more than 50000 points");
     let large = "sh -c 'yes | head -c 120000000 > large'";
     folder.expect(&crash(check, large), 2, "the command stores more than 100 MB");
@@ -232,4 +279,33 @@ fn the_folder_is_never_changed_and_nothing_is_left() {
     assert_eq!(names("work"), ["check", "config", "link", "save"]);
     assert_eq!(names("."), ["out", "self", "work"]);
     assert_eq!(folder.read("work/config"), "old\n");
+}
+
+fn no_symbolic_link_leads_to_the_original_folder() {
+    let folder = folder();
+    let root = folder.path(".").canonicalize().unwrap();
+    for (link, target) in [
+        ("alias", "work".into()),
+        ("parent", ".".into()),
+        ("file", "work/config".into()),
+        ("dangling", "work/new".into()),
+        ("work/inner", root.join("alias/config")),
+    ] {
+        std::os::unix::fs::symlink::<PathBuf, _>(target, root.join(link)).unwrap();
+    }
+    let root = root.display();
+    for (before, path) in [
+        (String::new(), format!("{root}/alias/config")),
+        (String::new(), format!("{root}/parent/work/config")),
+        (String::new(), format!("{root}/file")),
+        (String::new(), "inner".to_owned()),
+        (format!("cd {root}/alias;"), "config".to_owned()),
+        (format!("ln -s {root}/alias/config made;"), "made".to_owned()),
+        (format!("echo a > {root}/dangling; test -L {root}/file &&"), "config".to_owned()),
+    ] {
+        let command = format!("sh -c '{before} echo new > {path} && echo saved'");
+        folder.expect(&crash("--no-power-loss", &command), 1, " write config");
+        assert_eq!(folder.read("work/config"), "old\n");
+    }
+    assert!(!folder.path("work/new").exists());
 }
