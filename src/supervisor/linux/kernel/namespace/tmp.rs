@@ -111,6 +111,10 @@ impl PrivateFiles {
         if shown == Path::new(TMP) || !shown.is_dir() || own.is_symlink() || !own.is_dir() {
             return Ok(());
         }
+        // A copy of the directory that has the machines would contain itself.
+        if shown == self.directory || self.directory.parent() == Some(shown) {
+            return Ok(());
+        }
         for name in self.host_entries(shown) {
             self.copy_up(&shown.join(name))?;
         }
