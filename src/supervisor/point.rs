@@ -54,6 +54,11 @@ impl CallKind {
         CallKind::Send,
     ];
 
+    /// Whether the call changes only an attribute of a file, which no power loss undoes.
+    pub fn changes_attribute(self) -> bool {
+        matches!(self, CallKind::Chmod | CallKind::Chown | CallKind::Touch | CallKind::Setxattr)
+    }
+
     /// The verb by which listings name the kind.
     pub fn verb(self) -> &'static str {
         match self {

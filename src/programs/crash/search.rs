@@ -97,16 +97,19 @@ impl Search<'_> {
                 visited.insert((fault, id.moment));
                 progress.at(visited.len() as u64);
                 let promises = moment.promises.len().min(self.recording.promises.len());
-                // No signature shows a change of an attribute, so each crash is written once.
+                // No signature shows an attribute, and no digest a time. A write that changes no
+                // byte still changes a time, so each crash is written once.
+                let earlier = self.recording.calls[..id.moment].iter();
+                let attributes = earlier.filter(|call| call.kind.changes_attribute()).count();
                 let is_crash = id.fault == Fault::Crash;
-                let is_new = signatures.insert((image.signature, promises));
+                let is_new = signatures.insert((image.signature, promises, attributes));
                 if !goes_on || !(is_new || is_crash && fault == self.faults_of_runs()[0]) {
                     return Ok(());
                 }
                 written += 1;
                 let root = self.workload.scratch.join(format!("state-{written}"));
                 moment.write(image, &root)?;
-                let key = (digest_of_directory(&root).map_err(uncopied)?, promises);
+                let key = (digest_of_directory(&root).map_err(uncopied)?, promises, attributes);
                 let has_new_times =
                     is_crash && times.insert((key, digest_of(&times_in_directory(&root))));
                 if !has_new_times && digests.get(&key).is_some_and(|mildest| *mildest <= id.fault) {

@@ -196,6 +196,16 @@ fn a_crash_falls_before_a_change_of_a_mode_or_a_time() {
     test_attribute("touch", "touch -d 2001-01-01", "test save -nt");
     let unchanged = "sh -c 'chmod u+r config; chown $(id -u) config; sh save right'";
     folder().expect(&crash("", unchanged), 0, "at 5 points");
+    // A power loss may keep the mode, and lose an earlier write.
+    let check = "--check 'test ! -x config && ! read p || grep -qx new config'";
+    let command = "sh -c 'echo new > config; chmod +x config; sync config; echo saved'";
+    for seed in 0..4 {
+        folder().expect(
+            &crash(&format!("{check} --seed {seed}"), command),
+            1,
+            "after a power loss",
+        );
+    }
 }
 
 fn a_crash_falls_before_a_change_of_an_owner_or_an_extended_attribute() {

@@ -37,6 +37,15 @@ fn extended_attributes(path: &Path) -> BTreeMap<Vec<u8>, Vec<u8>> {
     names.split(|byte| *byte == 0).filter(|name| !name.is_empty()).filter_map(attribute).collect()
 }
 
+/// Gives the copy at `path` the extended attributes and the permissions of `file`.
+fn copy_attributes(file: &Inode, path: &Path) -> io::Result<()> {
+    for (name, value) in extended_attributes(&file.path()) {
+        // The file system of the copy may lack them, and some need privileges.
+        let _ = setxattr(path, &name[..], &value, XattrFlags::empty());
+    }
+    fs::set_permissions(path, file.metadata()?.permissions())
+}
+
 /// A copy of files from one directory to another, which knows the copy of each file.
 pub(super) struct Copier<'a> {
     from: &'a Path,
@@ -90,11 +99,7 @@ impl<'a> Copier<'a> {
         }
         // Only root may give a file away.
         let _ = lchown(path, Some(metadata.uid()), Some(metadata.gid()));
-        for (name, value) in extended_attributes(&file.path()) {
-            // The file system of the copy may lack them, and some need privileges.
-            let _ = setxattr(path, &name[..], &value, XattrFlags::empty());
-        }
-        if metadata.is_dir() { Ok(()) } else { fs::set_permissions(path, metadata.permissions()) }
+        if metadata.is_dir() { Ok(()) } else { copy_attributes(file, path) }
     }
 
     /// Copies the entry `from` with all that is below it to `to`, except for the paths `omitted`.
@@ -113,7 +118,8 @@ impl<'a> Copier<'a> {
                     self.copy_tree(&entry.path(), &to.join(entry.file_name()), omitted)?;
                 }
             }
-            fs::set_permissions(to, metadata.permissions())?;
+            // The entries must not inherit the default permissions of their directory.
+            copy_attributes(&file, to)?;
         }
         if metadata.is_dir() || metadata.is_file() {
             set_modified(to, metadata.modified()?)?;
