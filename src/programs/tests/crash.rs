@@ -299,6 +299,9 @@ fn no_symbolic_link_leads_to_the_original_folder() {
         ("parent", ".".into()),
         ("file", "work/config".into()),
         ("dangling", "work/new".into()),
+        ("twice", "dangling".into()),
+        ("work/up", root.clone()),
+        ("work/around", "../work/config".into()),
         ("work/inner", root.join("alias/config")),
     ] {
         std::os::unix::fs::symlink::<PathBuf, _>(target, root.join(link)).unwrap();
@@ -311,11 +314,26 @@ fn no_symbolic_link_leads_to_the_original_folder() {
         (String::new(), "inner".to_owned()),
         (format!("cd {root}/alias;"), "config".to_owned()),
         (format!("ln -s {root}/alias/config made;"), "made".to_owned()),
-        (format!("echo a > {root}/dangling; test -L {root}/file &&"), "config".to_owned()),
+        (String::new(), "up/work/config".to_owned()),
+        (String::new(), "around".to_owned()),
+        (String::new(), format!("{root}/alias/../work/config")),
+        (String::new(), format!("/proc/self/root{root}/work/config")),
+        (format!("ln -s {root} /tmp/made;"), "/tmp/made/work/config".to_owned()),
+        ("mkdir d; ln -s ../config d/l;".to_owned(), format!("{root}/alias/d/l")),
+        (
+            format!("echo a > {root}/twice; test -s new && test -L {root}/file &&"),
+            "config".to_owned(),
+        ),
     ] {
         let command = format!("sh -c '{before} echo new > {path} && echo saved'");
         folder.expect(&crash("--no-power-loss", &command), 1, " write config");
         assert_eq!(folder.read("work/config"), "old\n");
     }
     assert!(!folder.path("work/new").exists());
+
+    // The command's streams are its own, even if those of seedbed are files in the folder.
+    let check = "--check 'grep -qx new config || ! grep -q saved /dev/stdin'";
+    let mut early = folder.command(&crash(check, "sh -c 'echo saved; sh save right'"));
+    early.stdin(fs::File::open(folder.path("work/config")).unwrap());
+    assert_eq!(early.output().unwrap().status.code(), Some(1));
 }

@@ -70,19 +70,6 @@ impl<'a> Copier<'a> {
         }
     }
 
-    /// The path in `to` for the absolute `target` of a link, if that leads into `from`. It may do
-    /// so through other links.
-    fn moved(&self, target: &Path) -> Option<PathBuf> {
-        let in_copy = |path: &Path| Some(self.to.join(path.strip_prefix(self.from).ok()?));
-        let through = |start: &Path| {
-            in_copy(&start.canonicalize().ok()?.join(target.strip_prefix(start).ok()?))
-        };
-        let mut starts = Vec::from_iter(target.ancestors().filter(|_| target.is_absolute()));
-        starts.reverse();
-        // The components leave out the trailing slash that an empty rest adds.
-        starts.into_iter().find_map(through).map(|path| path.components().collect())
-    }
-
     /// Creates a copy of `file` at `path`. The copy of a directory is empty, and has the default
     /// permissions.
     fn create(&self, file: &Inode, path: &Path) -> io::Result<()> {
@@ -91,7 +78,8 @@ impl<'a> Copier<'a> {
             fs::create_dir_all(path)?;
         } else if metadata.is_symlink() {
             let target = file.link_target()?;
-            return symlink(self.moved(&target).unwrap_or(target), path);
+            let moved = target.strip_prefix(self.from).map(|rest| self.to.join(rest));
+            return symlink(moved.unwrap_or(target), path);
         } else if metadata.is_file() {
             contents::copy(&file.open(false)?, &File::create_new(path)?)?;
         } else {

@@ -33,7 +33,7 @@ pub struct Mount {
     /// [inputs](Namespace::inputs).
     pub has_inputs: bool,
     /// Whether the host has files at `point`, which must stay hidden even from a path that leads
-    /// there through one of the host's symbolic links. This needs private files, and costs time.
+    /// there through a symbolic link. This needs private files, and costs time.
     pub hides_original: bool,
 }
 

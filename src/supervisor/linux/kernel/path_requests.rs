@@ -14,7 +14,7 @@ use crate::linux::tracee::Tracee;
 
 pub(super) const WORKING_DIRECTORY: u64 = AT_FDCWD as u64;
 /// The most symbolic links that Linux follows in one path.
-const LINKS_MAX: usize = 40;
+pub(super) const LINKS_MAX: usize = 40;
 
 /// A path argument of a system call: the descriptor of the directory where the path starts, and the
 /// path's address.

@@ -8,6 +8,7 @@
 mod directories;
 mod executables;
 mod generated;
+mod links;
 mod machine_files;
 mod metadata;
 mod process_texts;

@@ -2,6 +2,7 @@
 //!
 //! A path is first made absolute as the program sees it, and freed of `..`. Then the mounts decide.
 //! Linux follows the symbolic links, whose absolute targets are translated when they are created.
+//! Only `links` follows some of them instead.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::os::unix::ffi::OsStrExt;
@@ -11,11 +12,12 @@ use nix::Result;
 use nix::errno::Errno;
 use nix::libc::*;
 
+use super::links::follows_last_link;
 use super::{is_generated, joined};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::path_requests::{Access, own_link, real_path};
+use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::Syscall;
-use crate::namespace::{Namespace, TMP};
+use crate::namespace::TMP;
 
 /// The descriptor of the directory where the path in the argument `index` of `call` starts.
 fn start_of(call: &Syscall, index: usize) -> i32 {
@@ -65,46 +67,6 @@ fn access_of(call: &Syscall, index: usize) -> Result<Access> {
     })
 }
 
-/// Whether `call` follows a symbolic link that is the last name of its path.
-fn follows_last_link(call: &Syscall, access: Access) -> bool {
-    let lacks = |index: usize, flag: i32| call.arguments()[index] as i32 & flag == 0;
-    match call.number() {
-        SYS_lstat | SYS_readlink | SYS_readlinkat | SYS_lchown | SYS_lgetxattr | SYS_llistxattr
-        | SYS_lsetxattr | SYS_lremovexattr => false,
-        SYS_open => lacks(1, O_NOFOLLOW),
-        SYS_openat => lacks(2, O_NOFOLLOW),
-        SYS_statx => lacks(2, AT_SYMLINK_NOFOLLOW),
-        SYS_newfstatat | SYS_utimensat => lacks(3, AT_SYMLINK_NOFOLLOW),
-        SYS_fchownat => lacks(4, AT_SYMLINK_NOFOLLOW),
-        _ => access != Access::Remove,
-    }
-}
-
-impl Namespace {
-    /// The path in a mount that hides its original, to which the host's symbolic links lead the
-    /// absolute path `shown`; `None` if they don't. The last name counts only if `follows_last`.
-    fn behind_links(&self, shown: &Path, follows_last: bool) -> Option<PathBuf> {
-        let point = &self.mounts.iter().find(|mount| mount.hides_original)?.point;
-        if shown.starts_with(point) {
-            return None;
-        }
-        let (mut walked, mut rest) = (PathBuf::new(), shown.components());
-        while let Some(name) = rest.next() {
-            walked.push(name);
-            let is_followed = follows_last || rest.clone().next().is_some();
-            if is_followed && walked.symlink_metadata().is_ok_and(|it| it.is_symlink()) {
-                // The target may exist only in the mount.
-                let dangling = || real_path(&walked.parent()?.join(walked.read_link().ok()?));
-                walked = walked.canonicalize().ok().or_else(dangling)?;
-            }
-            if walked.starts_with(point) {
-                return Some(joined(&walked, rest.as_path()));
-            }
-        }
-        None
-    }
-}
-
 impl Kernel {
     /// The real path for `path`, which is the argument `index` of `call`; `None` if Linux finds the
     /// same file by `path` itself.
@@ -116,10 +78,6 @@ impl Kernel {
     ) -> Result<Option<PathBuf>> {
         let is_target = matches!(call.number(), SYS_symlink | SYS_symlinkat) && index == 0;
         if is_target {
-            let behind = self.namespace().behind_links(path, true).filter(|_| path.is_absolute());
-            if let Some(real) = behind.and_then(|shown| self.namespace().resolve(&shown)) {
-                return Ok(Some(real));
-            }
             let has_parents = path.components().any(|it| it == Component::ParentDir);
             let private = self.private_files().filter(|_| !has_parents);
             let real = private.and_then(|it| it.locate(path, Access::Remove)).or_else(|| {
@@ -148,6 +106,8 @@ impl Kernel {
         // Linux has the right error for a descriptor that is no directory.
         let Some(base) = base.ok().filter(|base| base.is_absolute()) else { return Ok(None) };
         let shown = self.without_parents(call, &self.shown_path(&base).join(path))?;
+        let follows_last = follows_last_link(call, access);
+        let shown = self.across_mount(call, &shown, follows_last).unwrap_or(shown);
         let real = self.place(call, &shown, access)?;
         self.note_input(call, &shown, &real);
         if real == base.join(path) {
@@ -166,6 +126,7 @@ impl Kernel {
                 shown.push(component);
                 continue;
             }
+            shown = self.across_mount(call, &shown, true).unwrap_or(shown);
             let real = self.place(call, &shown, Access::Read)?;
             let real = match real.strip_prefix("/proc/self") {
                 Ok(rest) => joined(format!("/proc/{}", call.tracee.0).as_ref(), rest),
@@ -193,8 +154,6 @@ impl Kernel {
             // Linux would follow this link to the host's `/proc`.
             return self.generate(call, "/proc/mounts".as_ref());
         }
-        let behind = self.namespace().behind_links(shown, follows_last_link(call, access));
-        let shown = behind.as_deref().unwrap_or(shown);
         let is_directory = || shown.is_dir() && shown.canonicalize().is_ok_and(|it| it == shown);
         let is_copied = holds && shown.starts_with(TMP) && is_directory();
         let access = if is_copied { Access::Change } else { access };
