@@ -48,12 +48,14 @@ struct Search<'a> {
     moments: BTreeSet<usize>,
 }
 
-/// Replaces the contents of `file` with garbage, and keeps its time and that of its folder.
+/// Replaces the contents of `file` with garbage, and keeps its attributes.
 fn garble(file: &Path) -> std::io::Result<()> {
-    let paths = [file, file.parent().unwrap_or(file)];
-    let times = paths.map(|path| path.metadata().and_then(|it| it.modified()));
-    fs::remove_file(file).and_then(|()| fs::write(file, [0xa5; 8192]))?;
-    paths.into_iter().zip(times).try_for_each(|(path, time)| set_modified(path, time?))
+    let metadata = file.metadata()?;
+    #[cfg(unix)]
+    fs::set_permissions(file, std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+    fs::write(file, [0xa5; 8192])?;
+    set_modified(file, metadata.modified()?)?;
+    fs::set_permissions(file, metadata.permissions())
 }
 
 impl Search<'_> {
@@ -97,10 +99,11 @@ impl Search<'_> {
                 visited.insert((fault, id.moment));
                 progress.at(visited.len() as u64);
                 let promises = moment.promises.len().min(self.recording.promises.len());
-                // No signature shows an attribute, and no digest a time. A write that changes no
-                // byte still changes a time, so each crash is written once.
+                // Signatures omit attributes, and digests omit times. So the states before and
+                // after a change of an attribute count as different.
                 let earlier = self.recording.calls[..id.moment].iter();
                 let attributes = earlier.filter(|call| call.kind.changes_attribute()).count();
+                // A write that changes no byte still changes a time, so each crash is written once.
                 let is_crash = id.fault == Fault::Crash;
                 let is_new = signatures.insert((image.signature, promises, attributes));
                 if !goes_on || !(is_new || is_crash && fault == self.faults_of_runs()[0]) {

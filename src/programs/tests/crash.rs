@@ -143,6 +143,7 @@ fn a_test_without_evidence_does_not_pass() {
         ("--check true", "echo saved", 3, "writes no file in its folder"),
         ("--check true", "sh -c 'echo a > /tmp/a; echo saved'", 3, "writes no file in its folder"),
         ("--check true", right, 3, "the check can't fail"),
+        ("--setup 'chmod +x config' --check 'test -x config'", "sh save in-place", 3, "can't fail"),
         ("--check 'grep -q -e old -e new config'", right, 0, "but the check also passes if all"),
         ("", "sh -c 'sh save right; echo again'", 3, "as if they were buffered"),
         ("", "sh -c 'echo new > n; sync n; printf saved; mv n config; sync .'", 3, "whole line"),
