@@ -295,12 +295,15 @@ fn the_folder_is_never_changed_and_nothing_is_left() {
 fn no_symbolic_link_leads_to_the_original_folder() {
     let folder = folder();
     let root = folder.path(".").canonicalize().unwrap();
+    fs::create_dir(root.join("work/v1")).unwrap();
     for (link, target) in [
         ("alias", "work".into()),
         ("parent", ".".into()),
         ("file", "work/config".into()),
         ("dangling", "work/new".into()),
         ("twice", "dangling".into()),
+        ("current", "work/current".into()),
+        ("work/current", "v1".into()),
         ("work/up", root.clone()),
         ("work/around", "../work/config".into()),
         ("work/inner", root.join("alias/config")),
@@ -331,6 +334,16 @@ fn no_symbolic_link_leads_to_the_original_folder() {
         assert_eq!(folder.read("work/config"), "old\n");
     }
     assert!(!folder.path("work/new").exists());
+    for script in [
+        // A slash makes a call follow the link, although the call otherwise would not.
+        "touch -h -d 2001-01-01 ../alias/; test config -nt .",
+        "mkdir v2; mkdir -p ../current/logs; ln -sfn v2 current; : > ../current/a; ls v2/a",
+        "ln -s ../dangling new; cat new 2>&1 | grep -i levels",
+    ] {
+        let command =
+            format!("sh -ec 'exec 3>&1 >&2; export LC_ALL=C; {script}; sh save right >&3'");
+        folder.expect(&crash("--no-power-loss", &command), 0, "no failure");
+    }
 
     // The command's streams are its own, even if those of seedbed are files in the folder.
     let check = "--check 'grep -qx new config || ! grep -q saved /dev/stdin'";

@@ -1,24 +1,33 @@
-//! Follows the symbolic links that lead into or out of a mount which hides its original. Linux
-//! knows no mounts, so it would reach the original, or leave the mount's source.
+//! Follows the symbolic links that lead into or out of a mount which hides its original. Mounts are
+//! only simulated, so Linux would reach the original, or leave the mount's source.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::ffi::OsString;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use nix::Result;
+use nix::errno::Errno;
 use nix::libc::*;
 
 use super::is_generated;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, LINKS_MAX, own_link};
 use crate::linux::kernel::thread::Syscall;
+use crate::namespace::Mount;
 
-/// Whether `call` follows a symbolic link that is the last name of its path.
-pub(super) fn follows_last_link(call: &Syscall, access: Access) -> bool {
+/// Whether `call` follows a symbolic link that is the last name of its `path`.
+pub(super) fn follows_last_link(call: &Syscall, path: &Path, access: Access) -> bool {
     let lacks = |index: usize, flags: i32| call.arguments()[index] as i32 & flags == 0;
+    let ends_with = |end: &[u8]| path.as_os_str().as_bytes().ends_with(end);
     match call.number() {
+        _ if ends_with(b"/.") || ends_with(b"/./") => true,
+        _ if access == Access::Remove => false,
+        SYS_mkdir | SYS_mkdirat | SYS_mknod | SYS_mknodat | SYS_symlink | SYS_symlinkat
+        | SYS_link | SYS_bind => false,
+        _ if ends_with(b"/") => true,
         SYS_lstat | SYS_readlink | SYS_readlinkat | SYS_lchown | SYS_lgetxattr | SYS_llistxattr
-        | SYS_lsetxattr | SYS_lremovexattr | SYS_mkdir | SYS_mkdirat | SYS_mknod | SYS_mknodat
-        | SYS_symlink | SYS_symlinkat | SYS_link | SYS_bind => false,
+        | SYS_lsetxattr | SYS_lremovexattr => false,
         SYS_linkat => !lacks(4, AT_SYMLINK_FOLLOW),
         SYS_open => lacks(1, O_NOFOLLOW | O_EXCL),
         SYS_openat => lacks(2, O_NOFOLLOW | O_EXCL),
@@ -27,7 +36,7 @@ pub(super) fn follows_last_link(call: &Syscall, access: Access) -> bool {
             lacks(3, AT_SYMLINK_NOFOLLOW)
         }
         SYS_fchownat => lacks(4, AT_SYMLINK_NOFOLLOW),
-        _ => access != Access::Remove,
+        _ => true,
     }
 }
 
@@ -47,25 +56,31 @@ impl Kernel {
     }
 
     /// The absolute path `shown` with its links resolved, if one of them crosses the border of a
-    /// mount that hides its original. A link that is the last name counts only if `follows_last`.
+    /// mount that hides its original, and otherwise as it is. A link that is the last name counts
+    /// only if `follows_last`.
     pub(super) fn across_mount(
         &self,
         call: &Syscall,
-        shown: &Path,
+        shown: PathBuf,
         follows_last: bool,
-    ) -> Option<PathBuf> {
-        let point = &self.namespace().mounts.iter().find(|mount| mount.hides_original)?.point;
+    ) -> Result<PathBuf> {
+        let namespace = self.namespace();
+        let Some(Mount { point, .. }) = namespace.mounts.iter().find(|it| it.hides_original) else {
+            return Ok(shown);
+        };
         let (mut walked, rest) = match shown.strip_prefix(point) {
             Ok(rest) => (point.clone(), rest),
-            Err(_) => (PathBuf::new(), shown),
+            Err(_) => (PathBuf::new(), &*shown),
         };
         let (mut names, mut links, mut crosses) = (Vec::from_iter(reversed_names(rest)), 0, false);
         while let Some(name) = names.pop() {
             let was_inside = walked.starts_with(point);
-            if name == ".." {
+            if name != ".." {
+                walked.push(name);
+            } else if !was_inside || namespace.readable(&walked).is_dir() {
                 walked.pop();
             } else {
-                walked.push(name);
+                return Err(Errno::ENOENT);
             }
             crosses |= links > 0 && walked.starts_with(point) != was_inside;
             // A last name in `/proc` stands for an open file, which Linux finds.
@@ -73,12 +88,12 @@ impl Kernel {
             if let Some(target) = is_followed.then(|| self.link_target(call, &walked)).flatten() {
                 links += 1;
                 if links > LINKS_MAX {
-                    return None;
+                    return Err(Errno::ELOOP);
                 }
                 walked.pop();
                 names.extend(reversed_names(&target));
             }
         }
-        crosses.then_some(walked)
+        Ok(if crosses { walked } else { shown })
     }
 }

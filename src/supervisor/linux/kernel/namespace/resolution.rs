@@ -2,7 +2,7 @@
 //!
 //! A path is first made absolute as the program sees it, and freed of `..`. Then the mounts decide.
 //! Linux follows the symbolic links, whose absolute targets are translated when they are created.
-//! Only `links` follows some of them instead.
+//! The exception is a link across the border of a mount that hides its original: see `links`.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::os::unix::ffi::OsStrExt;
@@ -106,8 +106,7 @@ impl Kernel {
         // Linux has the right error for a descriptor that is no directory.
         let Some(base) = base.ok().filter(|base| base.is_absolute()) else { return Ok(None) };
         let shown = self.without_parents(call, &self.shown_path(&base).join(path))?;
-        let follows_last = follows_last_link(call, access);
-        let shown = self.across_mount(call, &shown, follows_last).unwrap_or(shown);
+        let shown = self.across_mount(call, shown, follows_last_link(call, path, access))?;
         let real = self.place(call, &shown, access)?;
         self.note_input(call, &shown, &real);
         if real == base.join(path) {
@@ -126,7 +125,7 @@ impl Kernel {
                 shown.push(component);
                 continue;
             }
-            shown = self.across_mount(call, &shown, true).unwrap_or(shown);
+            shown = self.across_mount(call, shown, true)?;
             let real = self.place(call, &shown, Access::Read)?;
             let real = match real.strip_prefix("/proc/self") {
                 Ok(rest) => joined(format!("/proc/{}", call.tracee.0).as_ref(), rest),

@@ -26,6 +26,19 @@ use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::namespace::{PrivateFiles, TMP};
 
+/// The absolute target of the symbolic `link`, without `..`. Further links in it are not followed.
+fn first_step(link: &Path) -> io::Result<PathBuf> {
+    let mut target = link.parent().unwrap_or(link).canonicalize()?;
+    for name in &link.read_link()? {
+        if name == ".." {
+            target.pop();
+        } else {
+            target.push(name);
+        }
+    }
+    Ok(target)
+}
+
 impl PrivateFiles {
     /// The path in the machine's directory for `shown`, a path in `/tmp`.
     fn own(&self, shown: &Path) -> PathBuf {
@@ -84,6 +97,10 @@ impl PrivateFiles {
         if metadata.is_symlink() {
             // Linux follows the link, which must not lead it to the host's files.
             let target = shown.canonicalize().or_else(|_| shown.read_link())?;
+            // The links within a mount are not the host's, so only the first step is taken.
+            let step = first_step(shown)?;
+            let target =
+                if self.is_mounted(&target) && step.starts_with(TMP) { step } else { target };
             symlink(
                 if target.starts_with(TMP) { self.own(&target) } else { target.clone() },
                 &own,
