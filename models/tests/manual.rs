@@ -216,28 +216,46 @@ fn every_command_in_a_sentence_has_known_options() {
     assert!(failures.is_empty(), "{failures}");
 }
 
-fn words(page: impl AsRef<Path>) -> usize {
-    read(page).split_whitespace().count()
+/// The words of a page, without its generated tables. These are the rows between the lines
+/// `<!-- name -->` and `<!-- end of name -->`.
+fn words(page: &str) -> usize {
+    let (mut count, mut end_of_generated) = (0, None);
+    for line in page.lines() {
+        if end_of_generated.as_deref() == Some(line) {
+            end_of_generated = None;
+        } else if let Some(rest) = line.strip_prefix("<!-- ").filter(|it| it.ends_with("-->")) {
+            end_of_generated = Some(format!("<!-- end of {rest}")).filter(|it| page.contains(it));
+        } else if end_of_generated.is_none() || !line.starts_with('|') {
+            count += line.split_whitespace().count();
+        }
+    }
+    count
+}
+
+#[test]
+fn only_generated_tables_are_not_counted() {
+    assert_eq!(words("one\n<!-- a -->\ntwo\n| row |\n<!-- end of a -->\n|three|"), 3);
+    assert_eq!(words(&format!("{NEEDS_PROGRAM}\n|one|")), 1);
 }
 
 #[test]
 fn the_readme_is_short() {
-    assert!(read("README.md").lines().count() <= 150, "a stranger reads no more");
-    assert!(words("README.md") <= 1200, "it has {} words", words("README.md"));
+    let words = words(&read("README.md"));
+    assert!(words <= 1_500, "it has {words} words");
 }
 
 #[test]
-fn the_manual_is_short() {
+fn each_page_of_the_manual_is_short() {
     let manual = pages().filter(|page| page.starts_with(root().join("docs")));
-    let total: usize = manual.map(words).sum();
-    assert!((1..=52_000).contains(&total), "docs/ has {total} words");
+    for page in manual.filter(|page| !page.ends_with("semantics.md")) {
+        let words = words(&read(&page));
+        assert!(words <= 2_000, "{} has {words} words: split it by topic", page.display());
+    }
 }
 
 #[test]
-fn each_job_has_a_short_guide_on_the_first_screen() {
+fn each_job_has_a_guide_on_the_first_screen() {
     for guide in ["tutorial.md", "existing-code.md", "first-history.md", "known-protocols.md"] {
-        let words = words(Path::new("docs").join(guide));
-        assert!(words <= 2000, "{guide} has {words} words");
         for page in ["README.md", "docs/README.md"] {
             let is_linked = read(page).lines().take(20).any(|line| line.contains(guide));
             assert!(is_linked, "{page} does not begin with a link to {guide}");

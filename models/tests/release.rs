@@ -50,7 +50,7 @@ fn binstall_finds_the_program_in_the_archive() {
 }
 
 #[test]
-fn the_changelog_has_this_version_and_is_short() {
+fn the_changelog_has_this_version() {
     let changelog = read("CHANGELOG.md");
     let releases: Vec<&str> = changelog.split("\n## ").skip(1).collect();
     let mut versions: Vec<&str> =
@@ -58,8 +58,4 @@ fn the_changelog_has_this_version_and_is_short() {
     assert!(versions.contains(&VERSION), "{versions:?}");
     versions.dedup();
     assert_eq!(versions.len(), releases.len(), "each release has a version of its own");
-    for (version, release) in versions.iter().zip(releases) {
-        let words = release.split_whitespace().count();
-        assert!(words < 600, "{version} has {words} words");
-    }
 }

@@ -1,4 +1,4 @@
-//! The examples of `docs/protocols.md`, with tests of what that page says about them.
+//! The examples of `docs/protocols.md` and `docs/scenarios.md`, with tests of what those pages say.
 
 use std::collections::{BTreeMap, BTreeSet};
 
