@@ -1,5 +1,6 @@
 //! Tests for the rules of this code base: pure protocols, short lines, no cyclic imports.
 
+mod code_size;
 mod facade;
 mod imports;
 mod nightly_script;
