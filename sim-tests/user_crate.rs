@@ -140,10 +140,19 @@ pub fn programs() -> &'static Path {
             ("src/bin/signed.rs", &signed),
         ];
         let files = [&files[..], &DEPLOYED].concat();
-        let output = cargo(&new_crate("programs", MANIFEST, &files), &["build", "--quiet"]);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        target().join("debug")
+        let folder = new_crate("programs", MANIFEST, &files);
+        let program = built_program(&folder, &["build"]);
+        program.parent().expect("it is in a folder").to_owned()
     })
+}
+
+/// Runs a command of cargo that builds programs, and returns the path of one of them.
+fn built_program(folder: &Path, args: &[&str]) -> PathBuf {
+    let output = cargo(folder, &[args, &["--message-format=json-render-diagnostics"]].concat());
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let messages = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
+    let path = |message: serde_json::Value| message["executable"].as_str().map(PathBuf::from);
+    messages.map_while(Result::ok).find_map(path).expect("cargo names a program")
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use roxmltree::{Document, Node};
 
-use super::{DOCS_MANIFEST, cargo_command, new_crate, programs};
+use super::{DOCS_MANIFEST, built_program, cargo_command, new_crate, programs};
 
 const LISTS: &str = include_str!("lists.rs");
 
@@ -14,11 +14,7 @@ fn built() -> (PathBuf, PathBuf) {
     programs();
     let files = [("src/lib.rs", ""), ("tests/lists.rs", LISTS)];
     let folder = new_crate("reported", DOCS_MANIFEST, &files);
-    let output = cargo_command(&folder, &["test", "--no-run"]).output().expect("cargo runs");
-    let told = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{told}");
-    let program = told.split("Executable tests/lists.rs (").nth(1).expect("it names the program");
-    let program = PathBuf::from(program.split(')').next().expect("the name ends"));
+    let program = built_program(&folder, &["test", "--no-run", "--test", "lists"]);
     (folder, program)
 }
 

@@ -108,7 +108,9 @@ pub fn folder_of_package(root: &Path, name: &str) -> Option<PathBuf> {
         let entries = level.iter().filter_map(|it| std::fs::read_dir(it).ok()).flatten().flatten();
         let may_be_member = |entry: &std::fs::DirEntry| {
             let name = entry.file_name().to_string_lossy().into_owned();
-            !name.starts_with('.') && !["target", "node_modules"].contains(&&*name)
+            // Cargo puts this file into its target and build folders, whatever their names are.
+            let is_cache = entry.path().join("CACHEDIR.TAG").exists();
+            !is_cache && !name.starts_with('.') && !["target", "node_modules"].contains(&&*name)
         };
         level =
             entries.filter(may_be_member).map(|it| it.path()).filter(|it| it.is_dir()).collect();
@@ -119,6 +121,17 @@ pub fn folder_of_package(root: &Path, name: &str) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_copy_in_a_target_folder_of_any_name_is_no_member() {
+        let root = tempfile::tempdir().unwrap();
+        let copy = root.path().join("built/package/lock-0.1.0");
+        std::fs::create_dir_all(&copy).unwrap();
+        std::fs::write(copy.join("Cargo.toml"), "[package]\nname = \"lock\"").unwrap();
+        assert_eq!(folder_of_package(root.path(), "lock"), Some(copy));
+        std::fs::write(root.path().join("built/CACHEDIR.TAG"), "").unwrap();
+        assert_eq!(folder_of_package(root.path(), "lock"), None);
+    }
 
     #[test]
     fn a_manifest_is_read_as_people_save_it() {

@@ -105,10 +105,10 @@ pub fn default_corpus() -> PathBuf {
     Path::new("reports").join("regressions")
 }
 
-/// Whether cargo has built this program for `cargo test`.
+/// Whether cargo has built this program for `cargo test`. Only such a program is run under a name
+/// with a hash. Its folder says nothing: that depends on cargo's version and configuration.
 pub fn is_test_program() -> bool {
-    let program = std::env::current_exe().unwrap_or_default();
-    is_doctest() || program.parent().is_some_and(|folder| folder.ends_with("deps"))
+    is_doctest() || without_hash(&program_name()).is_some()
 }
 
 /// Whether rustdoc has built this program from the examples in the documentation.
@@ -125,16 +125,39 @@ pub fn test_name() -> Option<String> {
 
 /// The name of the test program, without the hash at its end.
 pub fn target_name() -> String {
+    let name = program_name();
+    without_hash(&name).unwrap_or(&name).to_owned()
+}
+
+/// The name of this program's file, without an extension.
+pub(crate) fn program_name() -> String {
     let path = std::env::current_exe().unwrap_or_default();
-    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    match name.rsplit_once('-') {
-        Some((name, hash)) if hash.len() == 16 => name.to_owned(),
-        _ => name,
-    }
+    path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// A program's name without the hash that cargo has appended; `None` if it has none.
+fn without_hash(program: &str) -> Option<&str> {
+    let (name, hash) = program.rsplit_once('-')?;
+    (hash.len() == 16 && hash.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(name)
 }
 
 /// Whether the lock file of a workspace has a package.
 pub fn is_locked(root: &Path, package: &str) -> bool {
     let lock = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
     lock.contains(&format!("\nname = \"{package}\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_program_is_known_by_its_hash() {
+        assert!(is_test_program());
+        assert_eq!(target_name(), "seedbed_libtest");
+        assert_eq!(without_hash("my-lock-0123456789abcdef"), Some("my-lock"));
+        for program in ["lock", "my-lock", "lock-2", "lock-characterisation"] {
+            assert_eq!(without_hash(program), None, "{program}");
+        }
+    }
 }

@@ -1,16 +1,17 @@
-//! The crate of `seedbed new --service`. The command must have been built in the repository.
+//! The crate of `seedbed new --service`.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-const TARGET: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target");
+const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const TARGET: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/new-service");
 
 /// Runs `cargo test` in `folder`, with `SEEDBED_KEEP=1`. Returns whether it passes, and its output.
 fn cargo_test(folder: &Path) -> (bool, String) {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["test", "--test", "deposits", "--", "--nocapture"]).current_dir(folder);
-    cargo.env("CARGO_TARGET_DIR", format!("{TARGET}/new-service")).env("SEEDBED_KEEP", "1");
+    cargo.env("CARGO_TARGET_DIR", TARGET).env("SEEDBED_KEEP", "1");
     let output = cargo.output().unwrap();
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
@@ -19,9 +20,9 @@ fn cargo_test(folder: &Path) -> (bool, String) {
 fn its_bug_is_found_and_kept_and_its_fix_holds() {
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("bank");
-    let mut new = Command::new(format!("{TARGET}/debug/seedbed"));
-    let created = new.args(["new", "--service"]).arg(&folder).status();
-    assert!(created.expect("`cargo build` in the repository builds the command").success());
+    let mut new = Command::new(env!("CARGO"));
+    new.args(["run", "--locked", "--", "new", "--service"]).arg(&folder).current_dir(REPOSITORY);
+    assert!(new.status().expect("cargo runs").success());
     let (has_passed, output) = cargo_test(&folder);
     assert!(
         !has_passed && output.contains("gives the balance") && output.contains("kept: "),

@@ -219,6 +219,28 @@ fn a_kept_failure_is_found_again_after_an_edit() {
 }
 
 #[test]
+fn kept_traces_are_read_wherever_cargo_puts_the_test_program() {
+    let (package, elsewhere) = (Package::new(), Package::new());
+    let kept = package.path("reports/regressions/clusters/kept.json");
+    fs::create_dir_all(kept.parent().unwrap()).unwrap();
+    let message = package.find_bug(&[]);
+    let trace = fs::read_to_string(package.path(after(&message, "trace:"))).unwrap();
+    fs::write(kept, trace.replace(TEST, "old_name")).unwrap();
+
+    // A link can't fail with `ETXTBSY`, as a copy can while other tests start processes.
+    let (own, folder) = (env::current_exe().unwrap(), env!("CARGO_TARGET_TMPDIR"));
+    let folder = TempDir::new_in(folder).unwrap();
+    let program = folder.path().join(own.file_name().unwrap());
+    fs::hard_link(own, &program).unwrap();
+    let mut command = Command::new(program);
+    command.args([TEST, "--exact"]);
+    // The warning needs both the package's folder and the list of the program's tests.
+    let manifest = ("CARGO_MANIFEST_DIR", package.0.path().to_str().unwrap());
+    let (has_passed, output) = elsewhere.run(command, &[manifest]);
+    assert!(has_passed && output.contains("has no test `old_name`"), "{output}");
+}
+
+#[test]
 #[ignore = "needs strace"]
 fn a_test_fails_where_ptrace_is_refused() {
     let mut strace = Command::new("strace");
