@@ -2,6 +2,7 @@
 //! and threads. It is valid at all times: a test case that has begun and not ended counts as an
 //! error, so a killed test never appears to have passed. A new run replaces the contents.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
@@ -15,7 +16,7 @@ use seedbed_support::markup;
 use seedbed_support::output::replace_file;
 use seedbed_support::sorting::CompactSort;
 
-use super::package::{Package, target_name, test_name};
+use super::package::{Package, program_name, target_name, test_name};
 use super::run_of;
 
 /// The test cases of this process, in the order in which they began.
@@ -46,6 +47,37 @@ struct Entry {
     test: String,
     case: TestCase,
     has_ended: bool,
+}
+
+/// The escaped names that the test cases of one class have, each with the last number that a
+/// repetition has got. GitLab ignores a test case whose class and name are those of an earlier one.
+#[derive(Default)]
+struct Names(BTreeMap<String, usize>);
+
+impl Names {
+    /// The names in those of the `suites` that are called `class`.
+    fn of_class(class: &str, suites: &[&str]) -> Names {
+        let (class, mut names) = (escaped(class), Names::default());
+        for suite in suites.iter().filter(|suite| attribute(suite, "name") == Some(&class)) {
+            for name in suite.split("<testcase").skip(1).filter_map(|it| attribute(it, "name")) {
+                names.0.insert(name.to_owned(), 1);
+            }
+        }
+        names
+    }
+
+    /// Takes `name`, or the first free one of `name (2)`, `name (3)` and so on. Returns it escaped.
+    fn take(&mut self, name: &str) -> String {
+        let name = escaped(name);
+        let mut unique = name.clone();
+        while self.0.contains_key(&unique) {
+            let number = self.0.get_mut(&name).expect("only a taken name gets a number");
+            *number += 1;
+            unique = format!("{name} ({number})");
+        }
+        self.0.insert(unique.clone(), 1);
+        unique
+    }
 }
 
 /// A test case begins. Returns its number.
@@ -98,19 +130,32 @@ fn write(path: &Path, own: &[Entry]) -> io::Result<()> {
         return Err(io::Error::other("must be a regular file, because each test updates it"));
     }
     let mut locked = locked(path)?;
-    let own = suites(own);
-    let is_ours = |suite: &str| {
-        let is_again = |own: &String| test_of(own).is_some_and(|test| suite.contains(test));
-        suite.contains(&property("process", &PROCESS)) || own.iter().any(is_again)
-    };
     // On Windows, only the handle with the lock may read the file.
     let before = io::read_to_string(&mut locked)?;
+    replace_file(path, &updated(&before, own))
+}
+
+/// The file that has had the text `before`, with the current test cases of this process.
+fn updated(before: &str, own: &[Entry]) -> String {
+    let mut tests: Vec<&str> = Vec::new();
+    for Entry { test, .. } in own {
+        if !tests.contains(&test.as_str()) {
+            tests.push(test);
+        }
+    }
+    // A test that is retried in a new process replaces its earlier result.
+    let mut replaced = Vec::from_iter(tests.iter().filter_map(|test| identity(test)));
+    replaced.push(property("process", &PROCESS));
     let run = property("run", &RUN);
-    let others = split(&before).filter(|suite| suite.contains(&run) && !is_ours(suite));
-    let mut all: Vec<&str> = others.chain(own.iter().map(String::as_str)).collect();
+    let stays =
+        |suite: &&str| suite.contains(&run) && !replaced.iter().any(|it| suite.contains(it));
+    let mut all = Vec::from_iter(split(before).filter(stays));
+    let of = |test: &str| Vec::from_iter(own.iter().filter(|entry| entry.test == test));
+    let own = Vec::from_iter(tests.iter().map(|test| suite(test, &of(test), &all)));
+    all.extend(own.iter().map(String::as_str));
     // By name, because processes end in any order.
     all.compact_sort();
-    replace_file(path, &document(&all))
+    document(&all)
 }
 
 /// Opens and locks the file. Each update replaces the file, so a process that has waited for the
@@ -181,41 +226,34 @@ fn property(name: &str, value: &str) -> String {
     format!("<property name=\"{name}\" value=\"{}\"/>", escaped(value))
 }
 
-/// The property with the name of a suite's test function, if it has one.
-fn test_of(suite: &str) -> Option<&str> {
-    let begin = suite.find("<property name=\"test\"")?;
-    Some(&suite[begin..begin + suite[begin..].find("/>")?])
+/// The properties that identify a test function; `None` if its name is unknown. The test programs
+/// of a package's library and of its binary differ only in the hash of their files.
+fn identity(test: &str) -> Option<String> {
+    (!test.is_empty())
+        .then(|| property("test", &class_of(test)) + &property("program", &program_name()))
 }
 
-/// A suite for each test function of this process.
-fn suites(own: &[Entry]) -> Vec<String> {
-    let mut tests: Vec<&str> = Vec::new();
-    for Entry { test, .. } in own {
-        if !tests.contains(&test.as_str()) {
-            tests.push(test);
-        }
-    }
-    let of = |test: &str| own.iter().filter(|entry| entry.test == test).collect::<Vec<_>>();
-    tests.into_iter().map(|test| suite(test, &of(test))).collect()
-}
-
-/// The test cases of one test function.
-fn suite(test: &str, entries: &[&Entry]) -> String {
+/// The name of a test function's suite, which is also the class of its test cases.
+fn class_of(test: &str) -> String {
     let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
     let program = target_name();
     let parts = [package.as_str(), &program, test];
-    let name = parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("::");
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("::")
+}
+
+/// The test cases of one test function. `others` are the suites of the run's other processes.
+fn suite(test: &str, entries: &[&Entry], others: &[&str]) -> String {
+    let name = class_of(test);
+    let mut names = Names::of_class(&name, others);
     let failures = entries.iter().filter(|entry| entry.case.failure.is_some()).count();
     let errors = entries.iter().filter(|entry| !entry.has_ended).count();
     let seconds: f64 = entries.iter().map(|entry| entry.case.seconds).sum();
     let mut properties = property("run", &RUN) + &property("process", &PROCESS);
-    if !test.is_empty() {
-        properties += &property("test", &name);
-    }
+    properties.extend(identity(test));
     let cases = entries.iter().map(|entry| {
         let error = "<error message=\"the test started and has not finished\"/>";
         let own = if entry.has_ended { None } else { Some(error.to_owned()) };
-        testcase(&entry.case, &format!(" classname=\"{}\"", escaped(&name)), own)
+        testcase(&entry.case, &mut names, &format!(" classname=\"{}\"", escaped(&name)), own)
     });
     format!(
         "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" \
@@ -227,13 +265,13 @@ fn suite(test: &str, entries: &[&Entry]) -> String {
 }
 
 /// An element for a test case; `more` are further attributes, and `inside` replaces its result.
-fn testcase(case: &TestCase, more: &str, inside: Option<String>) -> String {
+fn testcase(case: &TestCase, names: &mut Names, more: &str, inside: Option<String>) -> String {
     let TestCase { name, failure, seconds } = case;
     let failure = failure.as_ref().map(|text| {
         let (first, text) = (escaped(text.lines().next().unwrap_or("")), escaped(text));
         format!("<failure message=\"{first}\">{text}</failure>")
     });
-    let name = escaped(name);
+    let name = names.take(name);
     let mut xml = format!("  <testcase name=\"{name}\"{more} time=\"{seconds:.3}\"");
     let _ = match inside.or(failure) {
         None => writeln!(xml, "/>"),
@@ -249,11 +287,53 @@ fn escaped(text: &str) -> String {
 
 /// Formats test cases as a standalone JUnit XML document.
 pub fn standalone(cases: &[TestCase]) -> String {
+    let mut names = Names::default();
     let failed = cases.iter().filter(|case| case.failure.is_some()).count();
     format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"seedbed\" tests=\"{}\" \
          failures=\"{failed}\">\n{}</testsuite>\n",
         cases.len(),
-        cases.iter().map(|case| testcase(case, "", None)).collect::<String>()
+        cases.iter().map(|case| testcase(case, &mut names, "", None)).collect::<String>()
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn case(name: &str) -> TestCase {
+        TestCase { name: name.to_owned(), failure: None, seconds: 0.0 }
+    }
+
+    fn entry(test: &str) -> Entry {
+        Entry { id: 0, test: test.to_owned(), case: case("a<b"), has_ended: true }
+    }
+
+    fn names(file: &str) -> Vec<&str> {
+        let cases = file.split("<testcase").skip(1);
+        let mut names = Vec::from_iter(cases.filter_map(|case| attribute(case, "name")));
+        names.sort_unstable();
+        names
+    }
+
+    #[test]
+    fn a_name_that_repeats_in_a_test_gets_a_number() {
+        let own = ["one", "other", "one"].map(entry);
+        let file = updated("", &own);
+        assert_eq!(names(&file), ["a&lt;b", "a&lt;b", "a&lt;b (2)"]);
+        assert_eq!(updated(&file, &own), file);
+        let file = standalone(&["a", "a (2)", "a", "a (3)"].map(case));
+        assert_eq!(names(&file), ["a", "a (2)", "a (3)", "a (3) (2)"]);
+    }
+
+    #[test]
+    fn the_processes_of_a_run_share_no_name_and_only_a_retry_replaces_a_case() {
+        let earlier = |test| updated("", &[entry(test)]).replace(&*PROCESS, "another");
+        let both = ["a&lt;b", "a&lt;b (2)"];
+        // Documentation tests have no names.
+        assert_eq!(names(&updated(&earlier(""), &[entry("")])), both);
+        let of_binary = earlier("one").replace(&program_name(), "another");
+        assert_eq!(names(&updated(&of_binary, &[entry("one")])), both);
+        assert_eq!(names(&updated(&earlier("one"), &[entry("one")])), both[..1]);
+    }
 }
