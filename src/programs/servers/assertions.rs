@@ -2,11 +2,12 @@
 //!
 //! An SDK writes to the file that `ANTITHESIS_SDK_LOCAL_OUTPUT` names. It first lists the
 //! assertions of its program, and then reports the first true and the first false result of each.
-//! The file is a regular one, because an SDK may truncate it, which fails for a pipe.
+//! The file is a regular one, because an SDK may truncate it, which fails for a pipe. To the C
+//! library it looks like a terminal, because the C++ SDK 0.4.5 never flushes it.
 
 use std::fs::File;
 use std::io::{self, Read, Seek};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
@@ -19,6 +20,17 @@ pub const PATH: &str = "/seedbed/assertions.jsonl";
 
 /// The most bytes that are read after one step.
 const READ_MAX: u64 = 256 << 20;
+
+/// The real path of the file of the node whose own folder is `folder`.
+pub fn real_path(folder: &Path) -> PathBuf {
+    folder.with_file_name(PATH.trim_start_matches('/'))
+}
+
+/// Whether `line` is the one that the Python SDK prints to standard output when it is imported.
+pub fn is_banner(line: &str) -> bool {
+    let rest = line.strip_prefix("Assertion output will be sent to: ");
+    rest.is_some_and(|path| path.trim_matches('"') == PATH)
+}
 
 /// A line of an SDK. Those without an assertion, such as the SDK's version, are ignored.
 #[derive(Deserialize)]
@@ -75,17 +87,24 @@ pub struct Output {
     position: u64,
     /// The beginning of a line whose end is yet to be written.
     unfinished: Vec<u8>,
+    /// Whether the node has written a whole line in any of its starts.
+    has_had_line: bool,
 }
 
 impl Output {
     /// Creates the file of the node whose own folder is `folder`.
     pub fn create(folder: &Path) -> io::Result<Output> {
-        let path = folder.with_file_name(PATH.trim_start_matches('/'));
-        let file = File::create_new(path)?;
+        let file = File::create_new(real_path(folder))?;
         // A server may change its user.
         #[cfg(unix)]
         file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666))?;
-        Ok(Output { file, position: 0, unfinished: Vec::new() })
+        Ok(Output { file, position: 0, unfinished: Vec::new(), has_had_line: false })
+    }
+
+    /// Whether a node that has opened the file seems to keep lines in a buffer: it has written
+    /// none, or has stopped within one.
+    pub fn seems_buffered(&self) -> bool {
+        !self.has_had_line || !self.unfinished.is_empty()
     }
 
     /// Empties the file, for a new start of the node.
@@ -109,6 +128,7 @@ impl Output {
         }
         self.position += (&self.file).take(READ_MAX).read_to_end(&mut self.unfinished)? as u64;
         let end = self.unfinished.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
+        self.has_had_line |= end > 0;
         // A process that writes after another has truncated the file leaves a hole.
         let lines = Vec::from_iter(self.unfinished.drain(..end).filter(|byte| *byte != 0));
         let lines = serde_json::Deserializer::from_slice(&lines).into_iter::<Line>();

@@ -175,6 +175,9 @@ pub struct Run {
     /// whether each has been tested.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: BTreeMap<String, bool>,
+    /// The nodes whose assertions may still have been in a buffer at the end.
+    #[serde(skip)]
+    pub unflushed: Vec<usize>,
     /// The crash points that the nodes have reached.
     #[serde(skip)]
     pub points: RunPoints,

@@ -494,6 +494,7 @@ impl<'a> Simulation<'a> {
         }
         if self.test.revision >= Revision::Recovery {
             self.run.unreached = self.unreached_servers();
+            self.run.unflushed = self.unflushed_nodes();
             self.run.are_servers_unheard = self.are_servers_unheard();
             let servers = self.cluster.servers();
             self.run.unstopped = servers.filter(|it| self.machines[*it].is_asked_to_stop).collect();

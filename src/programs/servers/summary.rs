@@ -107,6 +107,9 @@ pub struct Statistics {
     /// The servers that have not exited after a signal to stop.
     #[serde(default)]
     unstopped: ByNode,
+    /// The nodes whose assertions may have stayed in a buffer.
+    #[serde(default)]
+    unflushed: ByNode,
     /// The clients whose last writes have all failed.
     #[serde(default)]
     unable_to_write: ByNode,
@@ -139,6 +142,7 @@ impl totals::Statistics for Statistics {
         self.stopped.add(next.stopped);
         self.unreached.add(next.unreached);
         self.unstopped.add(next.unstopped);
+        self.unflushed.add(next.unflushed);
         self.unable_to_write.add(next.unable_to_write);
         self.failed_tasks.add(next.failed_tasks);
     }
@@ -195,6 +199,7 @@ impl Summarize for Test {
             stopped: of_run(&mut events().filter(is_stop).flat_map(Event::nodes)),
             unreached: of_run(&mut run.unreached.iter().copied()),
             unstopped: of_run(&mut run.unstopped.iter().copied()),
+            unflushed: of_run(&mut run.unflushed.iter().copied()),
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
             runs_with_recovery: 1,
             ..Statistics::default()
@@ -279,7 +284,13 @@ impl Summarize for Test {
         );
         let left =
             totals.statistics.left.notes(|name| format!("{name} has exited before its last step"));
-        (old > 0).then_some(warning).into_iter().chain(left).collect()
+        let unflushed = totals.statistics.unflushed.notes(|name| {
+            format!(
+                "{name} must flush each assertion, or a false one goes unnoticed: it has opened \
+                 their file, and has left it empty or with an unfinished line"
+            )
+        });
+        (old > 0).then_some(warning).into_iter().chain(left).chain(unflushed).collect()
     }
 
     fn notes(summary: &Summary) -> Vec<String> {
@@ -370,6 +381,7 @@ impl Summarize for Test {
             "stopped": totals.statistics.stopped,
             "unreached": totals.statistics.unreached,
             "unstopped": totals.statistics.unstopped,
+            "unflushed": totals.statistics.unflushed,
             "unable_to_write": totals.statistics.unable_to_write,
             "failed_commands": totals.statistics.failed_tasks,
             "preemptions": totals.statistics.preemptions,

@@ -1,5 +1,7 @@
 //! Cluster files without an object, the assertions of nodes, and core files.
 
+use std::process::Command;
+
 use libtest_mimic::Trial;
 use serde_json::json;
 
@@ -11,6 +13,8 @@ pub fn all() -> Vec<Trial> {
         clients_without_an_object_check_themselves,
         keys_of_histories_need_an_object,
         a_node_reports_assertions_in_json_lines,
+        a_client_may_print_the_banner_of_the_python_sdk,
+        an_assertion_that_is_never_flushed_is_read_or_gets_a_warning,
         a_server_gets_preemptions_if_the_file_asks_for_them,
         a_replay_writes_a_core_file,
     ]
@@ -84,6 +88,40 @@ fn a_node_reports_assertions_in_json_lines() {
     let truncates = ": >$ANTITHESIS_SDK_LOCAL_OUTPUT; sleep 0.01";
     run("", &format!("{truncates}; {fails}"), 1, "violates \"it\"");
     run("", "echo nonsense >>$ANTITHESIS_SDK_LOCAL_OUTPUT", 3, "can't be read");
+}
+
+fn a_client_may_print_the_banner_of_the_python_sdk() {
+    let banner = r#"echo "Assertion output will be sent to: \"$ANTITHESIS_SDK_LOCAL_OUTPUT\"""#;
+    let run = |first: &str, status, text: &str| {
+        let script = format!("{first}; echo; while read -r step; do {OK}; done");
+        with_client("", &script).expect("test c.toml --seeds 0", status, text);
+    };
+    run(banner, 0, "no violation");
+    run(&format!("{banner}; {}", assertion("always", [true, true, false])), 1, "violates \"it\"");
+    run(&format!("{banner} and more"), 2, "that is no JSON object");
+}
+
+fn an_assertion_that_is_never_flushed_is_read_or_gets_a_warning() {
+    let folder = with_script(". {here}/server.sh", "ready.log = 'up'");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/never_flushes.c");
+    let built = Command::new("cc").args([source, "-o"]).arg(folder.path("server")).status();
+    assert!(built.expect("Rust links with cc").success());
+    let server = |condition: bool| {
+        let line = json!({ "antithesis_assert": {
+            "assert_type": "always", "message": "it",
+            "hit": true, "must_hit": true, "condition": condition,
+        }});
+        format!("/seedbed/cluster/server '{line}'")
+    };
+    let run = |script: &str, status, text: &str| {
+        folder.write("server.sh", script);
+        folder.expect("test c.toml --seeds 0 --max-steps 0", status, text)
+    };
+    run(&server(false), 1, "violates \"it\"");
+    assert!(!run(&server(true), 0, "1 assertion").contains("must flush"));
+    let warning = "s2 must flush each assertion";
+    run(&format!("{} buffered", server(false)), 0, warning);
+    run(r"printf '{}\n{' >$ANTITHESIS_SDK_LOCAL_OUTPUT; echo up; sleep 999", 0, warning);
 }
 
 fn a_server_gets_preemptions_if_the_file_asks_for_them() {

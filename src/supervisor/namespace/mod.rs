@@ -4,7 +4,7 @@
 mod inodes;
 mod stored_times;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::io;
 #[cfg(unix)]
@@ -17,6 +17,7 @@ pub(crate) use inodes::{Inodes, Times};
 pub use stored_times::{backdate_directory, times_in_directory};
 
 use crate::disk::{Disk, PowerLoss};
+use crate::identity::Identity;
 
 /// The directory in which a machine with private files sees the host's files and its own.
 pub(crate) const TMP: &str = "/tmp";
@@ -132,6 +133,15 @@ pub(crate) struct PrivateFiles {
     pub socket_names: RefCell<Vec<SocketName>>,
 }
 
+/// A file whose lines the host reads while the machine runs.
+#[derive(Debug)]
+pub(crate) struct ReportFile {
+    /// The real path.
+    pub path: PathBuf,
+    pub identity: Identity,
+    pub has_been_opened: Cell<bool>,
+}
+
 /// The host name, the mounts and the IPC of a machine. Unless a namespace has
 /// [private files](Self::with_private_files), it hides `/sys` and most of `/proc`, whose contents
 /// differ from run to run.
@@ -144,14 +154,22 @@ pub struct Namespace {
     pub(crate) inputs: Rc<RefCell<BTreeSet<PathBuf>>>,
     pub(crate) ipc: Rc<RefCell<Ipc>>,
     pub(crate) private: Option<Rc<PrivateFiles>>,
+    pub(crate) report_file: Option<Rc<ReportFile>>,
 }
 
 impl Namespace {
     /// A namespace with `hostname` and `mounts`. If several mounts contain a path, the first one
     /// applies.
     pub fn new(hostname: &str, mounts: Vec<Mount>) -> Self {
-        let (inputs, ipc) = Default::default();
-        Self { hostname: hostname.to_owned(), mounts: mounts.into(), inputs, ipc, private: None }
+        let (inputs, ipc, private, report_file) = Default::default();
+        Self {
+            hostname: hostname.to_owned(),
+            mounts: mounts.into(),
+            inputs,
+            ipc,
+            private,
+            report_file,
+        }
     }
 
     /// Gives the machine files of its own, which needs [`Rules::V4`](crate::Rules::V4). They are
@@ -184,6 +202,20 @@ impl Namespace {
         self.mounts = mounts.into();
         self.take_inventory();
         Ok(self)
+    }
+
+    /// Names the private file, by its real `path`, whose lines the host reads while the machine
+    /// runs. `fstat` describes it as a terminal, so glibc writes each line without an `fflush`.
+    pub fn with_report_file(mut self, path: PathBuf) -> io::Result<Self> {
+        let identity = Identity::of(&path.metadata()?);
+        let file = ReportFile { path, identity, has_been_opened: Cell::new(false) };
+        self.report_file = Some(Rc::new(file));
+        Ok(self)
+    }
+
+    /// Whether a program has opened the [report file](Self::with_report_file).
+    pub fn has_opened_report_file(&self) -> bool {
+        self.report_file.as_ref().is_some_and(|file| file.has_been_opened.get())
     }
 
     /// Looks at which private files exist, after something other than a program has changed them.

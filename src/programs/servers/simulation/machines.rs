@@ -120,7 +120,7 @@ impl Machine {
         seed: u64,
     ) -> std::io::Result<Machine> {
         let node = &test.cluster.nodes[index];
-        let (folder, namespace) = host::prepare(&test.cluster, node, folders, test.revision)?;
+        let (folder, mut namespace) = host::prepare(&test.cluster, node, folders, test.revision)?;
         let may_lose_writes =
             test.settings.loses_writes() && test.cluster.targets.nodes.contains(&index);
         let mut disk = match test.cluster.file_system {
@@ -132,9 +132,13 @@ impl Machine {
             disk = disk.with_directory(&folder.with_file_name(host::TMP))?.with_mapped_pages();
         }
         let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
-        let has_assertions = test.revision >= Revision::Recovery;
+        let mut assertions = None;
+        if test.revision >= Revision::Recovery {
+            assertions = Some(assertions::Output::create(&folder)?);
+            namespace = namespace.with_report_file(assertions::real_path(&folder))?;
+        }
         Ok(Machine {
-            assertions: has_assertions.then(|| assertions::Output::create(&folder)).transpose()?,
+            assertions,
             has_closure_begun: false,
             batches_until: 0,
             process: None,
@@ -282,6 +286,23 @@ impl Simulation<'_> {
         }
     }
 
+    /// Handles a line of the standard output of `node`.
+    fn take_line(&mut self, node: usize, line: &str) -> Progress {
+        self.recorded_bytes += line.len();
+        match self.cluster.nodes[node].role {
+            _ if self.take_report(node, line)? => {}
+            _ if assertions::is_banner(line) => self.log_line(node, line),
+            Role::Server(_) => self.log_line(node, line),
+            Role::Tasks => {
+                self.log_line(node, line);
+                let job = self.machines[node].jobs.front_mut().filter(|_| !line.trim().is_empty());
+                job.into_iter().for_each(|job| line.clone_into(&mut job.last_line));
+            }
+            _ => self.take_event(node, line)?,
+        }
+        Ok(())
+    }
+
     pub(super) fn step(&mut self, node: usize) -> Progress {
         let is_running = self.is_running(node);
         self.aimer.begin_step(self.now, self.may_strike(node));
@@ -312,20 +333,7 @@ impl Simulation<'_> {
         let last = strikes.pop_if(|it| !matches!(it.hit.effect, Effect::DiskError { .. }));
         strikes.into_iter().try_for_each(|strike| self.begin_aimed_fault(node, strike))?;
         self.take_assertions(node)?;
-        for line in output.stdout {
-            self.recorded_bytes += line.len();
-            match self.cluster.nodes[node].role {
-                _ if self.take_report(node, &line)? => {}
-                Role::Server(_) => self.log_line(node, &line),
-                Role::Tasks => {
-                    self.log_line(node, &line);
-                    let job =
-                        self.machines[node].jobs.front_mut().filter(|_| !line.trim().is_empty());
-                    job.into_iter().for_each(|job| job.last_line.clone_from(&line));
-                }
-                _ => self.take_event(node, &line)?,
-            }
-        }
+        output.stdout.iter().try_for_each(|line| self.take_line(node, line))?;
         if let Some(strike) = last {
             // What the node has sent before its point is on its way.
             self.serve_interface(node, None);

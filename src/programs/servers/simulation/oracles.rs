@@ -59,6 +59,16 @@ impl Simulation<'_> {
         Ok(())
     }
 
+    /// The nodes whose assertions may still be in a buffer.
+    pub(super) fn unflushed_nodes(&self) -> Vec<usize> {
+        let is_unflushed = |node: &usize| {
+            let machine = &self.machines[*node];
+            machine.namespace.has_opened_report_file()
+                && machine.assertions.as_ref().is_some_and(assertions::Output::seems_buffered)
+        };
+        (0..self.machines.len()).filter(is_unflushed).collect()
+    }
+
     /// The `Stop` for an assertion that `node` violates. Its message is the name of the property.
     fn violated(&mut self, node: usize, assertion: Assertion) -> Stop {
         let Assertion { message, location, details, .. } = assertion;

@@ -23,6 +23,8 @@ use crate::time::{MICROSECOND, NANOSECOND, SECOND, Time};
 
 /// The major and the minor number of the device on which all files seem to be.
 pub(super) const DEVICE: [u32; 2] = [8, 1];
+/// The device `/dev/pts/0`, which glibc takes for a terminal without asking it.
+const TERMINAL: u64 = makedev(136, 0);
 const BLOCK: u64 = 4096;
 /// The bytes of the file system, of which half are free.
 const DISK_SIZE: u64 = 256 << 30;
@@ -95,6 +97,13 @@ impl Kernel {
         }
     }
 
+    /// Whether `call` asks about a descriptor of `file`, and that is the namespace's report file.
+    fn is_fstat_of_report_file(&self, call: &Syscall, file: Identity) -> bool {
+        let is_fstat = call.number() == SYS_fstat
+            || call.number() == SYS_newfstatat && call.arguments()[3] as i32 & AT_EMPTY_PATH != 0;
+        is_fstat && self.namespace().report_file.as_ref().is_some_and(|it| it.identity == file)
+    }
+
     /// Handles `stat`, `lstat`, `fstat` and `newfstatat`.
     pub(in crate::linux::kernel) fn stat(&mut self, call: &mut Syscall) -> Result<Action> {
         let address = call.arguments()[if call.number() == SYS_newfstatat { 2 } else { 1 }];
@@ -102,7 +111,7 @@ impl Kernel {
         let real: Stat = call.tracee.read_value(address)?;
         let file = Identity(real.dev, real.ino);
         let status = self.status(file, real.mode, [real.nlink, real.size], real.mtime);
-        let shown = Stat {
+        let mut shown = Stat {
             dev: makedev(DEVICE[0].into(), DEVICE[1].into()),
             ino: status.number,
             nlink: status.links,
@@ -114,6 +123,10 @@ impl Kernel {
             ctime: timespec(status.times.changed),
             ..real
         };
+        if self.is_fstat_of_report_file(call, file) {
+            shown.mode = (real.mode & !S_IFMT) | S_IFCHR;
+            shown.rdev = TERMINAL;
+        }
         call.tracee.write_value(address, &shown).map(|()| Action::Executed(0))
     }
 

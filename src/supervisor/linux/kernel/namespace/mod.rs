@@ -168,6 +168,16 @@ impl Kernel {
         }
     }
 
+    /// Notes whether `call`, whose path leads to `real`, opens the namespace's report file.
+    fn note_report_file(&self, call: &Syscall, real: &Path) {
+        if let Some(file) = &self.namespace().report_file
+            && matches!(call.number(), SYS_creat | SYS_open | SYS_openat | SYS_openat2)
+            && file.path == real
+        {
+            file.has_been_opened.set(true);
+        }
+    }
+
     /// Handles `readlink` and `readlinkat`, and translates the link's target to the path that the
     /// program sees.
     fn read_link(&self, call: &mut Syscall) -> Result<Action> {
