@@ -8,7 +8,7 @@ jobs:
     # Debian has packages of the servers and the browser that the tests need, which .ci/run installs.
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup component add clippy rustfmt
       - run: .ci/run
   platforms:
@@ -19,11 +19,11 @@ jobs:
     # This replaces `--cfg madsim` of .cargo/config.toml, so the build is that of a user.
     env: { RUSTFLAGS: -D warnings }
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal
       - run: cargo +1.95 check --locked -p seedbed-judge -p seedbed -p models
   packages:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: .ci/install-packages

@@ -1,22 +1,30 @@
 # Builds the command `seedbed` for Linux and macOS, and attaches it to the release of a tag.
+# A pull request that changes these steps runs them, but publishes nothing.
 name: release
 on:
   push: { tags: ["v*"] }
+  pull_request: { paths: [.github/workflows/release.yml, .ci/archive] }
 permissions: { contents: read }
 jobs:
   build:
     strategy:
       matrix:
         include:
-          - { os: ubuntu-22.04, target: x86_64-unknown-linux-gnu }
-          - { os: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu }
+          # The program needs the glibc of its build. The container's is older than the runner's.
+          - os: ubuntu-24.04
+            container: rust:1.95-bookworm
+            target: x86_64-unknown-linux-gnu
+          - os: ubuntu-24.04-arm
+            container: rust:1.95-bookworm
+            target: aarch64-unknown-linux-gnu
           # madsim replaces functions of the C library, and is tested only on Linux.
           - { os: macos-latest, target: aarch64-apple-darwin, without_madsim: true }
     runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
     env:
       TARGET: ${{ matrix.target }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - if: matrix.without_madsim
         run: echo "RUSTFLAGS=-D warnings" >> "$GITHUB_ENV"
       - run: rustup toolchain install 1.95 --profile minimal --target "$TARGET"
@@ -26,15 +34,17 @@ jobs:
           "target/$TARGET/release/seedbed"
       - run: .ci/archive "target/$TARGET/release/seedbed" "$TARGET" .
       - name: The tag is the version, where `cargo binstall` looks for the archive
+        if: github.ref_type == 'tag'
         run: ls "seedbed-$GITHUB_REF_NAME-$TARGET.tar.gz"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: { name: "${{ matrix.target }}", path: "seedbed-*.tar.gz*" }
   publish:
     needs: build
+    if: github.ref_type == 'tag'
     runs-on: ubuntu-latest
     permissions: { contents: write }
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { merge-multiple: true }
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md." seedbed-*
         env:

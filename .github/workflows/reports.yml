@@ -1,8 +1,10 @@
 # Runs each part of .ci/nightly in a job of its own: the slowest tests, and the reports, which it
-# publishes as the artifact `reports`. No push waits for this.
+# publishes as the artifact `reports`. No push waits for this, and a pull request runs it only if it
+# changes these steps.
 name: reports
 on:
   schedule: [{ cron: "17 3 * * *" }]
+  pull_request: { paths: [.github/workflows/reports.yml, .ci/nightly, .ci/common] }
   workflow_dispatch:
 permissions: { contents: read }
 jobs:
@@ -11,7 +13,7 @@ jobs:
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         run: echo "parts=$(.ci/nightly --list | jq --raw-input . | jq --slurp --compact-output .)" >>"$GITHUB_OUTPUT"
   nightly:
@@ -24,11 +26,11 @@ jobs:
     # Debian has packages of the servers that the tests need, which .ci/nightly installs.
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - if: matrix.part == 'databases' || matrix.part == 'crashes'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       - run: .ci/nightly ${{ matrix.part }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: reports-${{ matrix.part }}
@@ -39,5 +41,5 @@ jobs:
     if: ${{ !cancelled() }}
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/upload-artifact/merge@v4
+      - uses: actions/upload-artifact/merge@v7
         with: { name: reports, pattern: reports-*, delete-merged: true }

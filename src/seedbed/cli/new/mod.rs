@@ -9,7 +9,8 @@ use super::{Status, UsageError};
 use origin::Origin;
 
 /// The files of a new crate. `{name}` stands for its name, `{crate}` for its name in Rust,
-/// `{seedbed}` for where seedbed comes from, and `{others}` for what others need instead.
+/// `{seedbed}` for where seedbed comes from, `{others}` for what others need instead, and `{seeds}`
+/// for the number of seeds that CI runs for each change.
 const FILES: &[(&str, &str)] =
     &[(".gitignore", "/target\n"), (".github/workflows/test.yml", include_str!("test.yml.txt"))];
 
@@ -62,11 +63,13 @@ pub fn new(options: &New) -> Status {
         }
         _ => origin.dependency(),
     };
+    // A seed of a service starts real processes, and takes tenths of a second.
+    let seeds = if options.service { "200" } else { "2000" };
     let fill = |text: &str| {
         let text = text.replace("{seedbed}", &dependency).replace("{name}", name);
         let paths = if options.service { "the path" } else { "both paths" };
         let text = text.replace("{others}", &for_others(&origin, paths));
-        text.replace("{crate}", &name.replace('-', "_"))
+        text.replace("{crate}", &name.replace('-', "_")).replace("{seeds}", seeds)
     };
     let (parts, contents): (&[_], _) = if options.service {
         (&[SERVICE_FILES], "a service with a bug in src/lib.rs, and its test in tests/deposits.rs")
