@@ -161,9 +161,9 @@ fn the_workflow_runs_the_listed_parts_and_these_are_all() {
     let workflow = read(".github/workflows/reports.yml");
     assert!(workflow.contains("$(.ci/nightly --list "));
     assert!(workflow.contains("run: .ci/nightly ${{ matrix.part }}\n"));
-    let manual = read("CONTRIBUTING.md");
+    let manual = read("docs/slow-tests.md");
     for part in listed.output.lines() {
-        assert!(manual.contains(&format!("\n| `{part}` |")), "CONTRIBUTING.md lacks {part}");
+        assert!(manual.contains(&format!("\n| `{part}` |")), "docs/slow-tests.md lacks {part}");
     }
 }
 
