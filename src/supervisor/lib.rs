@@ -28,6 +28,9 @@
 //! - **The machine** of a [`Process`] has no network. The only sockets are those of `socketpair`.
 //!   The servers of `seedbed test cluster.toml` get virtual TCP and UDP, their own `/tmp`, `/proc`
 //!   and `/sys`, and files whose metadata repeat.
+//! - **A container** needs no option: the supervisor does without `personality`, `pidfd_getfd` and
+//!   `CAP_SYS_PTRACE`. If one of its own system calls fails, the step ends in
+//!   [`Failure::Unsupervised`], and the program never sees the error.
 //!
 //! # Limits
 //!
@@ -44,8 +47,7 @@
 //!   directory, and no change of permissions, owners, times or extended attributes.
 //! - Before [`Rules::V4`], the instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are
 //!   not seeded, and `cpuid` names the real processor. Since then, that holds only for code without
-//!   an entry in `.eh_frame`, and for the dynamic linker. A program that looks for the vDSO in
-//!   `/proc/self/auxv` finds the kernel's.
+//!   an entry in `.eh_frame`, and for the dynamic linker.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.
 //! - seedbed's `docs/system-calls.md` has the limits of each system call. Some fail with `ENOSYS`,
 //!   such as those of `io_uring`, and `signalfd` before [`Rules::V3`]. [`Output::unsupported_call`]
@@ -97,6 +99,11 @@ pub use real::RealProcess;
 pub mod syscalls {
     pub use crate::linux::syscall_page::{numbers, page};
 }
+
+/// Whether this operating system and processor have a supervisor. Even then it may lack a
+/// permission: see [`availability`].
+#[doc(hidden)]
+pub const IS_SUPPORTED: bool = cfg!(all(target_os = "linux", target_arch = "x86_64"));
 
 /// Checks whether a [`Process`] can run here, by supervising a shell. The error says why not.
 pub fn availability() -> Result<(), String> {

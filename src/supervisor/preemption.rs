@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 #[doc(alias = "preemption point")]
 pub struct Site {
-    /// The instruction's address in the process.
+    /// The instruction's address in the process in which it was found. In a process that has other
+    /// code there, the instruction is looked for by `file` and `offset`, or else by `function`.
     pub address: u64,
-    /// The eight bytes at `address`. A process that has other bytes there gets no breakpoint.
+    /// The eight bytes at `address`, by which the instruction is recognised.
     pub code: u64,
     /// The name of the executable or library that contains the instruction.
     pub file: String,

@@ -385,6 +385,27 @@ plain_structs! {
         pub linger: i32,
     }
 
+    /// An `rlimit64`: the soft and the hard limit on a resource.
+    pub(super) struct Rlimit {
+        pub cur: u64,
+        pub max: u64,
+    }
+
+    /// A `prctl_mm_map`: the addresses that Linux keeps about a process.
+    pub(super) struct PrctlMmMap {
+        /// The start and the end of the code, and those of the data.
+        pub code_and_data: [u64; 4],
+        /// The start and the end of the memory that `brk` extends.
+        pub heap: [u64; 2],
+        pub start_stack: u64,
+        /// The start and the end of the strings of the arguments, and those of the environment.
+        pub arguments_and_environment: [u64; 4],
+        pub auxv: u64,
+        pub auxv_size: u32,
+        /// The descriptor of a new executable, or -1.
+        pub exe_fd: i32,
+    }
+
     /// A program of classic BPF, for seccomp.
     pub(super) struct SockFprog {
         pub len: u16,

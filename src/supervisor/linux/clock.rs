@@ -67,9 +67,9 @@ impl Clock {
     pub fn new(shared: Rc<Shared>, rules: Rules, boot: Boot) -> io::Result<Self> {
         shared.set(Word::MonotonicZero, boot.time.saturating_neg());
         shared.set(Word::TickMax, if rules == Rules::V1 { TICK } else { TICK.times(10) }.nanos());
-        if rules >= Rules::V3 {
-            // The vDSO gets `gettimeofday` and `time`.
-            shared.write_code(HASH_OFFSET, [1, 4, 3].map(u32::to_le_bytes).as_flattened())?;
+        if rules < Rules::V3 {
+            // The vDSO loses `gettimeofday` and `time`.
+            shared.write_code(HASH_OFFSET, [1, 3, 2].map(u32::to_le_bytes).as_flattened())?;
         }
         Ok(Self(shared))
     }

@@ -14,6 +14,8 @@ use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use zerocopy::{Immutable, IntoBytes};
 
+use super::credentials;
+use super::mappings::{Region, regions};
 use super::tracee::Tracee;
 
 const PAGE: u64 = 4096;
@@ -83,21 +85,16 @@ fn note(kind: i32, contents: &[u8]) -> Vec<u8> {
     [sizes_and_kind.as_bytes(), b"CORE\0\0\0\0", contents].concat()
 }
 
-/// The segment for a line of `/proc/PID/maps`, without its offset, if the file is to have one.
-fn segment(line: &str) -> Option<SegmentHeader> {
-    let [range, access, _, _, _, name] = Vec::from_iter(line.splitn(6, ' '))[..] else {
-        return None;
-    };
-    let (from, to) = range.split_once('-')?;
-    let [from, to] = [from, to].map(|address| u64::from_str_radix(address, 16).ok());
+/// The segment for a region, without its offset, if the file is to have one.
+fn segment(Region { addresses, access, name, .. }: &Region) -> Option<SegmentHeader> {
     let flag = |letter, flag| if access.contains(letter) { flag } else { 0 };
     let flags = flag('r', PF_R) | flag('w', PF_W) | flag('x', PF_X);
-    let is_code_of_file = flags == PF_R | PF_X && Path::new(name.trim_start()).is_file();
-    let size = to? - from?;
+    let is_code_of_file = flags == PF_R | PF_X && Path::new(name).is_file();
+    let size = addresses.end - addresses.start;
     (flags & PF_R != 0 && !is_code_of_file).then_some(SegmentHeader {
         kind: PT_LOAD,
         flags,
-        address: from?,
+        address: addresses.start,
         size_in_file: size,
         size_in_memory: size,
         alignment: PAGE,
@@ -120,15 +117,14 @@ fn copy_memory(tracee: Tracee, addresses: Range<u64>, file: &File, offset: u64) 
 /// sees. Returns the path of the process's executable.
 pub(super) fn write(path: &Path, threads: &[(i32, Tracee)]) -> io::Result<PathBuf> {
     let &(_, first) = threads.first().ok_or(io::ErrorKind::NotFound)?;
-    let in_proc = |name: &str| format!("/proc/{}/{name}", first.0);
+    let in_proc = |name: &str| first.proc_path(name);
     let mut notes = note(libc::NT_AUXV, &fs::read(in_proc("auxv"))?);
     for &(id, tracee) in threads {
         let registers = in_order(ptrace::getregs(tracee.0)?);
         let status = ThreadStatus { ids: [id, 0, 0, 0], registers, ..ThreadStatus::default() };
         notes.extend(note(libc::NT_PRSTATUS, status.as_bytes()));
     }
-    let maps = fs::read(in_proc("maps"))?;
-    let mut memory = Vec::from_iter(String::from_utf8_lossy(&maps).lines().filter_map(segment));
+    let mut memory = Vec::from_iter(regions(first).iter().filter_map(segment));
     let header = FileHeader {
         // The file has 64 bits, is little-endian, and has the version 1.
         identification: *b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0",
@@ -148,6 +144,7 @@ pub(super) fn write(path: &Path, threads: &[(i32, Tracee)]) -> io::Result<PathBu
         alignment: 4,
         ..SegmentHeader::default()
     };
+    credentials::restore();
     let file = File::create(path)?;
     let mut end = (of_notes.offset + of_notes.size_in_file).next_multiple_of(PAGE);
     for segment in &mut memory {

@@ -14,6 +14,7 @@ use nix::sys::ptrace;
 use super::breakpoints::Breakpoints;
 use super::instruction::Flow;
 use super::mappings::{FilePosition, Mappings};
+use super::sites::kind_of;
 use super::symbols::Symbols;
 use super::tracee::Tracee;
 use crate::{Site, SiteKind};
@@ -142,16 +143,7 @@ impl Coverage {
                 return Ok(None);
             };
             let flow = instruction.flow();
-            let kind = match (flow, previous) {
-                (Flow::SystemCall { .. }, _) => Some(SiteKind::SystemCall),
-                (Flow::Unsteppable { .. }, _) => None,
-                _ if instruction.is_atomic() => Some(SiteKind::Atomic),
-                _ if instruction.is_shared_store(&registers) => Some(SiteKind::Store),
-                (_, Some(SiteKind::Store)) => Some(SiteKind::AfterStore),
-                (_, Some(SiteKind::Atomic)) => Some(SiteKind::AfterAtomic),
-                (_, Some(SiteKind::SystemCall)) => Some(SiteKind::AfterSystemCall),
-                _ => None,
-            };
+            let kind = kind_of(&instruction, instruction.is_shared_store(&registers), previous);
             if let Some((kind, code)) = kind.zip(target.breakpoints.code(tracee, address)) {
                 self.candidates.insert(address, Candidate { code, position, kind });
             }
@@ -221,9 +213,7 @@ impl Coverage {
         let mut files = BTreeMap::new();
         let site = |(address, Candidate { code, position, kind }): (&u64, &Candidate)| {
             let path = &position.path;
-            let symbols: &Symbols = files
-                .entry(path.clone())
-                .or_insert_with(|| Symbols::read(path).unwrap_or_default());
+            let symbols = files.entry(path.clone()).or_insert_with(|| Symbols::of(path));
             let offset = symbols.address(position.offset);
             Site {
                 address: *address,

@@ -176,11 +176,8 @@ impl Instruction {
             || matches!((self.map, self.opcode), (Map::Primary, 0x86 | 0x87)) && has_memory
     }
 
-    /// Whether the instruction is a common kind of store, to memory that is neither near the top of
-    /// the thread's stack nor thread-local.
-    pub fn is_shared_store(&self, registers: &user_regs_struct) -> bool {
-        const RED_ZONE: u64 = 128;
-        const FRAMES: u64 = 2048;
+    /// Whether the instruction is a common kind of store, to memory that is not thread-local.
+    pub fn is_store(&self) -> bool {
         const COMPARE: u8 = 7;
         let writes_operand = match (self.map, self.opcode) {
             // Arithmetic with the operand as its destination.
@@ -193,10 +190,17 @@ impl Instruction {
             (Map::Secondary, 0x11 | 0x13 | 0x29 | 0x7f | 0xd6 | 0xb0 | 0xb1 | 0xc0 | 0xc1) => true,
             _ => false,
         };
+        writes_operand && !self.is_thread_local && self.bytes[self.operands] >> 6 != 3
+    }
+
+    /// Whether the instruction [is a store](Self::is_store) to memory that is not near the top of
+    /// the thread's stack.
+    pub fn is_shared_store(&self, registers: &user_regs_struct) -> bool {
+        const RED_ZONE: u64 = 128;
+        const FRAMES: u64 = 2048;
         let is_on_stack =
             |address: u64| address.wrapping_sub(registers.rsp).wrapping_add(RED_ZONE) < FRAMES;
-        writes_operand
-            && !self.is_thread_local
+        self.is_store()
             && self.operand_address(registers).is_some_and(|address| !is_on_stack(address))
     }
 }

@@ -1,68 +1,72 @@
 //! Prepares a process after `exec`, by making system calls in its name.
 
 use std::io;
-use std::os::fd::{AsRawFd, BorrowedFd};
+use std::os::unix::fs::FileExt;
 
 use nix::errno::Errno;
-use nix::libc::{self, user_regs_struct};
+use nix::libc;
 use nix::sys::ptrace;
-use nix::sys::socket::{ControlMessage, MsgFlags, sendmsg};
-use zerocopy::FromZeros;
+use seccompiler::BpfProgram;
 
-use super::abi::{Cmsghdr, Msghdr, SockFilter, SockFprog};
-use super::processor;
+use super::abi::{SockFilter, SockFprog};
+use super::descriptor_passing::Channel;
+use super::initial_stack::InitialStack;
+use super::injection::{inject, scratch, with_scratch};
 use super::seccomp::{self, Trapped};
 use super::shared::Shared;
-use super::sys::PAGE;
-use super::tracee::{Tracee, checked, with_arguments};
+use super::sys::{CLOCK_OFFSET, PAGE, SHIM_OFFSET, VDSO};
+use super::tracee::Tracee;
+use super::tracer_error::{TracerError, TracerResult};
+use super::{layout, processor};
 use crate::Rules;
 
-const SYSCALL_INSTRUCTION: i64 = 0x050f;
-const CODE_SEGMENT_64_BITS: u64 = 0x33;
 /// A free address from which jumps reach an executable that is not position-independent.
 const LOW_ADDRESS: u64 = 0x10_0000;
+const MOVE_TO_RAX: [u8; 2] = [0x48, 0xb8];
+const JUMP_TO_RAX: [u8; 2] = [0xff, 0xe0];
 
-fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> nix::Result<u64> {
-    let saved = ptrace::getregs(tracee.0)?;
-    if saved.cs != CODE_SEGMENT_64_BITS {
-        return Err(Errno::ENOEXEC);
+/// Checks that the tracer can reach a process that has just called `exec`, and gives it fixed
+/// addresses. Returns the bytes of address space that this has reserved.
+pub(super) fn take_over(tracee: Tracee) -> nix::Result<u64> {
+    let stack = ptrace::getregs(tracee.0)?.rsp;
+    // Linux hides the memory of a process whose user may not read its executable.
+    if ptrace::read(tracee.0, stack as ptrace::AddressType) == Err(Errno::EIO) {
+        let remedy = "Make the executable readable for the user who runs it";
+        return Err(TracerError::record("reading a new process", Errno::EACCES, Some(remedy)));
     }
-    let entry = saved.rip as ptrace::AddressType;
-    let code = ptrace::read(tracee.0, entry)?;
-    ptrace::write(tracee.0, entry, SYSCALL_INSTRUCTION)?;
-    let registers = user_regs_struct { rax: number as u64, ..with_arguments(saved, arguments) };
-    ptrace::setregs(tracee.0, registers)?;
-    tracee.run_to_call_boundary()?;
-    let result = tracee.run_to_call_boundary()?;
-    ptrace::write(tracee.0, entry, code)?;
-    ptrace::setregs(tracee.0, saved)?;
-    checked(result).map(i64::cast_unsigned)
+    tracee.read(stack, 1)?;
+    layout::derandomise(tracee)
 }
 
-/// The address of `size` unused bytes on the stack of `tracee`. A new process has 128 kB of stack,
-/// and the longest seccomp program has 32 kB.
-fn scratch(tracee: Tracee, size: usize) -> nix::Result<u64> {
-    // Runs depend on what is left on the stack, so the usual address must stay as it is.
-    Ok(ptrace::getregs(tracee.0)?.rsp - size.next_multiple_of(4 * PAGE) as u64)
-}
-
-/// Makes the process of `tracee` and its descendants stop at `rdtsc`, and at the `trapped` system
-/// calls.
-///
-/// Before `exec` this would be too early: a process could not report that its program is missing.
-pub(super) fn install_traps(tracee: Tracee, trapped: Trapped, rules: Rules) -> io::Result<()> {
-    // The filter is left on the stack, so runs under older rules depend on its bytes.
-    let compile = if rules >= Rules::V4 { seccomp::short_filter } else { seccomp::plain_filter };
-    let filter = compile(trapped)?;
+/// Installs a seccomp `filter`, by way of the memory at `header`.
+fn install_filter(tracee: Tracee, filter: &BpfProgram, header: u64) -> nix::Result<()> {
     let code = filter.iter().map(|it| SockFilter { code: it.code, jt: it.jt, jf: it.jf, k: it.k });
-    let header = scratch(tracee, size_of::<SockFprog>() + size_of_val(&filter[..]))?;
     let address = header + size_of::<SockFprog>() as u64;
     let program = SockFprog { len: filter.len() as u16, padding: [0; 3], filter: address };
     tracee.write_value(header, &program)?;
     tracee.write_value(address, &Vec::from_iter(code)[..])?;
-    inject(tracee, libc::SYS_prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64])?;
-    inject(tracee, libc::SYS_seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), 0, header])?;
-    Ok(())
+    let arguments = [libc::SECCOMP_SET_MODE_FILTER.into(), 0, header];
+    inject(tracee, libc::SYS_seccomp, &arguments).map(drop).of_tracer("seccomp")
+}
+
+/// Makes the process of `tracee` and its descendants stop at `rdtsc`, and at the `trapped` and the
+/// `guarded` system calls. The guarded ones may differ between hosts.
+///
+/// Before `exec` this would be too early: a process could not report that its program is missing.
+pub(super) fn install_traps(
+    tracee: Tracee,
+    [trapped, guarded]: [Trapped; 2],
+    rules: Rules,
+) -> io::Result<()> {
+    inject(tracee, libc::SYS_prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64])
+        .of_tracer("prctl(PR_SET_TSC)")?;
+    let guards = seccomp::short_filter(guarded)?;
+    with_scratch(tracee, |page| install_filter(tracee, &guards, page))?;
+    // This filter is left on the stack, so runs under older rules depend on its bytes.
+    let compile = if rules >= Rules::V4 { seccomp::short_filter } else { seccomp::plain_filter };
+    let filter = compile(trapped)?;
+    let header = scratch(tracee, size_of::<SockFprog>() + size_of_val(&filter[..]))?;
+    Ok(install_filter(tracee, &filter, header)?)
 }
 
 /// Gives the process of `tracee` a descriptor of the `shared` memory, and returns its number.
@@ -72,54 +76,37 @@ fn open_shared(tracee: Tracee, shared: &Shared) -> nix::Result<u64> {
     let opened = inject(tracee, libc::SYS_open, &[path_address, libc::O_RDWR as u64]);
     // The path has a real id, which must not show up in uninitialised variables.
     tracee.write(path_address, &[0; 64])?;
-    // A process that has changed its user may not open the tracer's files.
-    if opened == Err(Errno::EACCES) { send_descriptor(tracee, shared.as_fd()) } else { opened }
+    // A process that has changed its user or its root can't open the tracer's files.
+    opened.or_else(|_| Channel::new()?.give(tracee, shared.as_fd()))
 }
 
-/// Sends `file` to the process of `tracee` over a pair of sockets, and returns its number there.
-fn send_descriptor(tracee: Tracee, file: BorrowedFd<'_>) -> nix::Result<u64> {
-    let pair = scratch(tracee, PAGE)?;
-    let (header, control) = (pair + 8, pair + 8 + size_of::<Msghdr>() as u64);
-    inject(
-        tracee,
-        libc::SYS_socketpair,
-        &[libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0, pair],
-    )?;
-    let ends: [u32; 2] = tracee.read_value(pair)?;
-    let sender = tracee.copy_descriptor(ends[0].cast_signed())?;
-    let rights = [ControlMessage::ScmRights(&[file.as_raw_fd()])];
-    sendmsg::<()>(sender.as_raw_fd(), &[], &rights, MsgFlags::empty(), None)?;
-    let controllen = size_of::<Cmsghdr>() as u64 + 8;
-    tracee.write_value(header, &Msghdr { control, controllen, ..Msghdr::new_zeroed() })?;
-    inject(tracee, libc::SYS_recvmsg, &[ends[1].into(), header, 0])?;
-    for end in ends {
-        inject(tracee, libc::SYS_close, &[end.into()])?;
+/// Overwrites the process's copy of the kernel's vDSO, at the address `real`, with one that calls
+/// the virtual one at the address `vdso`. A program can still find the former, by `PR_GET_AUXV` or
+/// in `/proc/self`.
+fn redirect_vdso(tracee: Tracee, real: u64, vdso: u64) -> nix::Result<()> {
+    let target = (vdso + CLOCK_OFFSET as u64).to_le_bytes();
+    let jump = [&MOVE_TO_RAX[..], &target, &JUMP_TO_RAX].concat();
+    let mut image = VDSO[..SHIM_OFFSET].to_vec();
+    image[CLOCK_OFFSET..][..jump.len()].copy_from_slice(&jump);
+    let memory = std::fs::File::options().write(true).open(tracee.proc_path("mem"));
+    if memory.and_then(|memory| memory.write_all_at(&image, real)).is_ok() {
+        return Ok(());
     }
-    tracee.read_value::<u32>(control + size_of::<Cmsghdr>() as u64).map(u64::from)
-}
-
-/// The address of the null that ends the array of pointers at `address`.
-fn end_of_pointers(tracee: Tracee, mut address: u64) -> nix::Result<u64> {
-    loop {
-        // No piece crosses the end of a page, after which the stack may end.
-        let pointers = tracee.read_values::<u64>(address, (PAGE - address as usize % PAGE) / 8)?;
-        match pointers.iter().position(|pointer| *pointer == 0) {
-            Some(index) => return Ok(address + 8 * index as u64),
-            None => address += size_of_val(&pointers[..]) as u64,
-        }
-    }
+    // A hardened kernel lets only ptrace write to code, a word at a time.
+    let mut words = (real..).step_by(8).zip(image.chunks(8));
+    words.try_for_each(|(address, word)| tracee.write_code(address, word))
 }
 
 /// Replaces the vDSO and the random bytes that Linux gives to a new program, and patches the
 /// instructions of its executable that must trap.
 ///
-/// Returns the addresses at which the process has the shim.
+/// Returns the address of the shared memory, and the addresses at which the process has the shim.
 pub(super) fn prepare_image(
     tracee: Tracee,
     shared: &Shared,
     rules: Rules,
     random: &[u8],
-) -> nix::Result<Vec<u64>> {
+) -> nix::Result<(u64, Vec<u64>)> {
     let file = open_shared(tracee, shared)?;
     let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
     // The size decides the addresses of later mappings, on which runs depend.
@@ -136,23 +123,18 @@ pub(super) fn prepare_image(
     }
     inject(tracee, libc::SYS_close, &[file])?;
 
-    // The stack has a count, the arguments, a null, the environment, a null, and then pairs.
-    let stack = ptrace::getregs(tracee.0)?.rsp;
-    let argument_count: u64 = tracee.read_value(stack)?;
-    let environment = stack + 8 * (argument_count + 2);
-    let pairs = end_of_pointers(tracee, environment)? + 8;
-    for pair in (pairs..).step_by(16) {
-        match tracee.read_value::<[u64; 2]>(pair)? {
-            [libc::AT_NULL, _] => break,
-            [libc::AT_SYSINFO_EHDR, _] => tracee.write_value(pair + 8, &vdso)?,
-            [libc::AT_RANDOM, bytes] => tracee.write(bytes, random)?,
-            [libc::AT_ENTRY, entry] if rules >= Rules::V4 => {
-                for patch in processor::patches(format!("/proc/{}/exe", tracee.0).as_ref()).iter() {
-                    tracee.write_code(entry.wrapping_add(patch.from_entry), &patch.trap)?;
-                }
-            }
-            _ => {}
+    let mut stack = InitialStack::read(tracee, ptrace::getregs(tracee.0)?.rsp)?;
+    if let real @ 1.. = stack.get(libc::AT_SYSINFO_EHDR) {
+        redirect_vdso(tracee, real, vdso)?;
+    }
+    stack.set(libc::AT_SYSINFO_EHDR, vdso);
+    stack.write(tracee)?;
+    tracee.write(stack.get(libc::AT_RANDOM), random)?;
+    if rules >= Rules::V4 {
+        let entry = stack.get(libc::AT_ENTRY);
+        for patch in processor::patches(&tracee.proc_path("exe")).iter() {
+            tracee.write_code(entry.wrapping_add(patch.from_entry), &patch.trap)?;
         }
     }
-    Ok(shims)
+    Ok((vdso, shims))
 }

@@ -1,10 +1,47 @@
-//! The code that a process has mapped, from `/proc/PID/maps`.
+//! The memory and the code that a process has mapped, from `/proc/PID/maps`.
 
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::tracee::Tracee;
+use super::tracee::{ProcFile, Tracee};
+use super::tracer_error::TracerError;
+
+/// A line of `/proc/PID/maps`.
+pub(super) struct Region {
+    pub addresses: Range<u64>,
+    /// The permissions, such as `r-xp`.
+    pub access: String,
+    /// Where the region begins in its file.
+    pub offset: u64,
+    /// The path of the file, a name such as `[stack]`, or nothing.
+    pub name: String,
+}
+
+impl Region {
+    fn parse(line: &str) -> Option<Region> {
+        let number = |text| u64::from_str_radix(text, 16).ok();
+        let [range, access, offset, _, _, name] = Vec::from_iter(line.splitn(6, ' '))[..] else {
+            return None;
+        };
+        let (from, to) = range.split_once('-')?;
+        Some(Region {
+            addresses: number(from)?..number(to)?,
+            access: access.to_owned(),
+            offset: number(offset)?,
+            name: name.trim_start().to_owned(),
+        })
+    }
+
+    pub fn is_code_of_file(&self) -> bool {
+        self.access == "r-xp" && self.name.starts_with('/') && Path::new(&self.name).is_file()
+    }
+}
+
+/// The mappings of the process of `tracee`, in ascending order.
+pub(super) fn regions(tracee: Tracee) -> Vec<Region> {
+    ProcFile::read(tracee.0, "maps").into_text().lines().filter_map(Region::parse).collect()
+}
 
 /// The position of a byte in an executable or a library.
 #[derive(Clone)]
@@ -21,16 +58,10 @@ struct Mapping {
 }
 
 impl Mapping {
-    fn parse(line: &str) -> Option<Self> {
-        let number = |text| u64::from_str_radix(text, 16).ok();
-        let [range, access, offset, _, _, name] = Vec::from_iter(line.splitn(6, ' '))[..] else {
-            return None;
-        };
-        let (from, to) = range.split_once('-').filter(|_| access.contains('x'))?;
-        let path = Path::new(name.trim_start());
-        let is_file = access == "r-xp" && path.is_absolute() && path.is_file();
-        let start = FilePosition { path: path.into(), offset: number(offset)? };
-        Some(Self { addresses: number(from)?..number(to)?, start: is_file.then_some(start) })
+    fn of(region: Region) -> Option<Self> {
+        let start = FilePosition { path: Path::new(&region.name).into(), offset: region.offset };
+        let start = region.is_code_of_file().then_some(start);
+        region.access.contains('x').then_some(Self { addresses: region.addresses, start })
     }
 }
 
@@ -44,11 +75,18 @@ impl Mappings {
     pub fn locate(&mut self, tracee: Tracee, address: u64) -> Option<FilePosition> {
         let contains = |mapping: &Mapping| mapping.addresses.contains(&address);
         if !self.0.iter().any(contains) {
-            let bytes = std::fs::read(format!("/proc/{}/maps", tracee.0)).ok()?;
-            self.0 = String::from_utf8_lossy(&bytes).lines().filter_map(Mapping::parse).collect();
+            self.0 = regions(tracee).into_iter().filter_map(Mapping::of).collect();
         }
         let Mapping { addresses, start } = self.0.iter().find(|mapping| contains(mapping))?;
         let start = start.clone()?;
         Some(FilePosition { offset: start.offset + (address - addresses.start), ..start })
+    }
+}
+
+/// Takes the blame for an `EFAULT` if the process of `tracee` has memory of `memfd_secret`, which
+/// its own system calls can use, but no tracer can.
+pub(super) fn note_secret_memory(tracee: Tracee) {
+    if regions(tracee).iter().any(|region| region.name == "/secretmem (deleted)") {
+        TracerError::record("access to the memory of `memfd_secret`", nix::Error::EFAULT, None);
     }
 }

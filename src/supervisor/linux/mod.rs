@@ -11,18 +11,26 @@ mod breakpoints;
 mod clock;
 mod core_file;
 mod coverage;
+mod credentials;
+mod descriptor_passing;
+mod file_cache;
+mod initial_stack;
+mod injection;
 mod instruction;
 mod kernel;
+mod layout;
 mod loader;
 mod mappings;
 mod processor;
 mod seccomp;
 mod shared;
 mod shim;
+mod sites;
 mod spin;
 mod symbols;
 mod sys;
 mod tracee;
+mod tracer_error;
 mod watchdog;
 
 use std::io;
@@ -41,6 +49,7 @@ use affinity::Affinity;
 pub(crate) use coverage::Coverage;
 pub(crate) use kernel::page as syscall_page;
 use kernel::{Kernel, Step};
+use tracer_error::{TracerResult, checked_start};
 use watchdog::Watchdog;
 pub(crate) use watchdog::WatchdogHandle;
 
@@ -56,7 +65,7 @@ impl Tracer {
     /// Makes the calling thread a tracer. The thread must be new, since it loses all file
     /// descriptors except the standard streams.
     pub fn new(watchdog_handle: WatchdogHandle) -> io::Result<Self> {
-        sys::unshare_descriptors().map_err(kernel::refused("close_range"))?;
+        checked_start(|| Ok(sys::unshare_descriptors().of_tracer("close_range")?))?;
         // Each program takes a dozen descriptors or more, and the usual soft limit is 1,024.
         let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
         let _ = setrlimit(Resource::RLIMIT_NOFILE, hard, hard);
@@ -64,7 +73,7 @@ impl Tracer {
     }
 
     pub fn spawn(&self, launch: &Launch, devices: Devices) -> io::Result<Supervisor> {
-        let kernel = Kernel::start(launch, devices)?;
+        let kernel = checked_start(|| Kernel::start(launch, devices))?;
         let watchdog = Arc::new(Watchdog::new(launch, kernel.shared_state()));
         Ok(Supervisor {
             tracer: self.clone(),

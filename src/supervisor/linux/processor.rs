@@ -5,23 +5,26 @@
 //! replaced when a file is mapped, by privileged ones that raise `SIGSEGV`. An occurrence of their
 //! bytes is an instruction if decoding reaches it from the start of a function in `.eh_frame`. Code
 //! that has no such entry, as Go's and that of a just-in-time compiler, stays as it is.
+//!
+//! The C library's call of `clone3` is patched in the same way. Docker's filter refuses that call
+//! before the tracer sees it, so it would take virtual time only outside a container.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use elf::ElfStream;
 use elf::abi::{PF_X, PT_GNU_EH_FRAME, PT_LOAD};
 use elf::endian::LittleEndian;
 use elf::section::SectionHeader;
 use elf::segment::ProgramHeader;
-use iced_x86::{Code, Decoder, DecoderOptions};
+use iced_x86::{Code, Decoder, DecoderOptions, Register};
 use nix::libc::user_regs_struct;
 
+use super::file_cache::FileCache;
 use super::tracee::Tracee;
-use crate::identity::Identity;
 
 const CPUID: [u8; 2] = [0x0f, 0xa2];
 /// The opcode of `rdrand` and `rdseed`, and of some instructions with an operand in memory.
@@ -30,6 +33,10 @@ const RANDOM: [u8; 2] = [0x0f, 0xc7];
 const CPUID_TRAP: [u8; 2] = [0x0f, 0x06];
 /// `invd`, which replaces the opcode of `rdrand` and `rdseed`. The prefixes and the operand stay.
 const RANDOM_TRAP: [u8; 2] = [0x0f, 0x08];
+/// The number of `clone3` as the operand of a `mov` to `eax`, and the `syscall` that follows.
+const CLONE3: [u8; 6] = [0xb3, 0x01, 0, 0, 0x0f, 0x05];
+/// The number of `rseq`, which containers allow, and which the tracer refuses just like `clone3`.
+const CLONE3_TRAP: [u8; 2] = (nix::libc::SYS_rseq as u16).to_le_bytes();
 /// How an `.eh_frame_hdr` begins whose numbers all have four bytes, as linkers write it.
 const USUAL_ENCODINGS: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
 const CARRY_FLAG: u64 = 1;
@@ -45,18 +52,10 @@ pub(super) struct Patch {
     pub trap: [u8; 2],
 }
 
-/// A file's identity, size and time of modification.
-type Version = (Identity, u64, i64, i64);
-
-/// The patches of the files that any tracer has looked at.
-static KNOWN: Mutex<BTreeMap<Version, Arc<[Patch]>>> = Mutex::new(BTreeMap::new());
-
 /// The patches of the executable or the library at `path`. Any other file has none.
-pub(super) fn patches(path: &Path) -> Arc<[Patch]> {
-    let Some(it) = path.metadata().ok().filter(|it| it.is_file()) else { return Arc::default() };
-    let version = (Identity::of(&it), it.len(), it.mtime(), it.mtime_nsec());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    Arc::clone(known.entry(version).or_insert_with(|| search(path).unwrap_or_default().into()))
+pub(super) fn patches(path: &Path) -> Arc<Vec<Patch>> {
+    static KNOWN: FileCache<Vec<Patch>> = FileCache::new();
+    KNOWN.get(path, search)
 }
 
 /// An ELF file, whose segments are read on demand.
@@ -118,8 +117,7 @@ impl Image {
     }
 }
 
-fn search(path: &Path) -> Option<Vec<Patch>> {
-    let file = File::open(path).ok()?;
+fn search(file: File) -> Option<Vec<Patch>> {
     let mut headers = ElfStream::<LittleEndian, _>::open_stream(&file).ok()?;
     let (entry, segments) = (headers.ehdr.e_entry, headers.segments().clone());
     let frames = headers.section_header_by_name(".eh_frame").ok().flatten().copied();
@@ -129,8 +127,9 @@ fn search(path: &Path) -> Option<Vec<Patch>> {
     for segment in image.segments.iter().filter(|it| it.p_type == PT_LOAD && it.p_flags & PF_X != 0)
     {
         let code = image.read(segment.p_vaddr, segment.p_filesz)?;
-        for (opcode, trap) in [(CPUID, CPUID_TRAP), (RANDOM, RANDOM_TRAP)] {
-            for index in memchr::memmem::find_iter(&code, &opcode) {
+        let all = [(&CPUID[..], CPUID_TRAP), (&RANDOM, RANDOM_TRAP), (&CLONE3, CLONE3_TRAP)];
+        for (opcode, trap) in all {
+            for index in memchr::memmem::find_iter(&code, opcode) {
                 let address = segment.p_vaddr.wrapping_add(index as u64);
                 let start = image.start_of_function(&functions, address);
                 let start = start.and_then(|start| start.checked_sub(segment.p_vaddr));
@@ -145,15 +144,18 @@ fn search(path: &Path) -> Option<Vec<Patch>> {
 }
 
 /// Whether the bytes at `index` in the function that begins `code` are the opcode of an instruction
-/// that is to trap.
+/// that is to trap, or the number of such a system call.
 fn is_opcode(code: &[u8], index: usize) -> bool {
     use Code::{Rdrand_r16, Rdrand_r32, Rdrand_r64, Rdseed_r16, Rdseed_r32, Rdseed_r64};
     let mut decoder = Decoder::new(64, code, DecoderOptions::NONE);
     loop {
-        let decoded = decoder.decode().code();
-        let end = decoder.position();
+        let instruction = decoder.decode();
+        let (decoded, end) = (instruction.code(), decoder.position());
         if end > index || decoded == Code::INVALID {
             return match decoded {
+                Code::Mov_r32_imm32 if instruction.op0_register() == Register::EAX => {
+                    end == index + 4 && code[index..].starts_with(&CLONE3)
+                }
                 Code::Cpuid => end == index + 2,
                 Rdrand_r16 | Rdrand_r32 | Rdrand_r64 | Rdseed_r16 | Rdseed_r32 | Rdseed_r64 => {
                     end == index + 3

@@ -12,6 +12,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::gettid;
 
 use super::sys::{PAGE, SharedWords, VDSO, WORDS, Word};
+use super::tracer_error::TracerResult;
 
 /// The memory that a tracer shares with its program: the page of code from `vdso.s`, and then the
 /// words of `Word`.
@@ -24,7 +25,8 @@ impl Shared {
     pub const SIZE: usize = PAGE + WORDS * size_of::<i64>();
 
     pub fn new() -> io::Result<Self> {
-        let mut file = File::from(memfd_create("vdso", MFdFlags::MFD_CLOEXEC)?);
+        let mut file =
+            File::from(memfd_create("vdso", MFdFlags::MFD_CLOEXEC).of_tracer("memfd_create")?);
         file.write_all(&VDSO)?;
         file.set_len(Self::SIZE as u64)?;
         Ok(Self { words: SharedWords::map(&file, PAGE)?, file })

@@ -2,17 +2,28 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::ops::Range;
 use std::path::Path;
+use std::sync::{Arc, OnceLock};
 
 use elf::ElfStream;
 use elf::abi::{PT_LOAD, STT_FUNC};
 use elf::endian::LittleEndian;
 use elf::segment::ProgramHeader;
 
-/// A function's symbol: the size of its code in bytes, and its mangled name.
+use super::file_cache::FileCache;
+
+/// A function's symbol.
 struct Function {
-    size: u64,
-    name: String,
+    /// The addresses that the linker gave to the function's code.
+    addresses: Range<u64>,
+    mangled_name: String,
+}
+
+impl Function {
+    fn name(&self) -> String {
+        format!("{:#}", rustc_demangle::demangle(&self.mangled_name))
+    }
 }
 
 /// The segments and the functions of an ELF file. The default is empty, and stands for a file that
@@ -20,23 +31,31 @@ struct Function {
 #[derive(Default)]
 pub(super) struct Symbols {
     segments: Vec<ProgramHeader>,
-    /// The file's functions, by the addresses that the linker gave them.
-    functions: BTreeMap<u64, Function>,
+    /// The file's functions, in the order of their addresses. A function may have several names.
+    functions: Vec<Function>,
+    /// The addresses of the functions with each demangled name, once these have been needed.
+    by_name: OnceLock<BTreeMap<String, Vec<Range<u64>>>>,
 }
 
 impl Symbols {
-    pub fn read(path: &Path) -> Option<Self> {
-        let mut file = ElfStream::<LittleEndian, _>::open_stream(File::open(path).ok()?).ok()?;
-        let mut symbols = Self { segments: file.segments().clone(), functions: BTreeMap::new() };
+    pub fn of(path: &Path) -> Arc<Self> {
+        static KNOWN: FileCache<Symbols> = FileCache::new();
+        KNOWN.get(path, Self::read)
+    }
+
+    fn read(file: File) -> Option<Self> {
+        let mut file = ElfStream::<LittleEndian, _>::open_stream(file).ok()?;
+        let mut symbols = Self { segments: file.segments().clone(), ..Self::default() };
         let is_stripped = file.symbol_table().ok()?.is_none();
         let tables = if is_stripped { file.dynamic_symbol_table() } else { file.symbol_table() };
         let Ok(Some((table, names))) = tables else { return Some(symbols) };
         for symbol in table.iter().filter(|symbol| symbol.st_symtype() == STT_FUNC) {
             if let Ok(name) = names.get(symbol.st_name as usize) {
-                let function = Function { size: symbol.st_size, name: name.to_owned() };
-                symbols.functions.insert(symbol.st_value, function);
+                let addresses = symbol.st_value..symbol.st_value.saturating_add(symbol.st_size);
+                symbols.functions.push(Function { addresses, mangled_name: name.to_owned() });
             }
         }
+        symbols.functions.sort_by_key(|function| function.addresses.start);
         Some(symbols)
     }
 
@@ -50,8 +69,30 @@ impl Symbols {
         self.segments.iter().find_map(address_in).unwrap_or(offset)
     }
 
+    /// The offset in the file of the byte to which the linker gave `address`.
+    pub fn offset(&self, address: u64) -> Option<u64> {
+        self.segments.iter().filter(|segment| segment.p_type == PT_LOAD).find_map(|segment| {
+            let within = address.checked_sub(segment.p_vaddr)?;
+            (within < segment.p_filesz).then_some(segment.p_offset.wrapping_add(within))
+        })
+    }
+
     pub fn function(&self, address: u64) -> Option<String> {
-        let (start, Function { size, name }) = self.functions.range(..=address).next_back()?;
-        (address - start < *size).then(|| format!("{:#}", rustc_demangle::demangle(name)))
+        let earlier = self.functions.partition_point(|it| it.addresses.start <= address);
+        let nearest = self.functions[..earlier].last()?;
+        nearest.addresses.contains(&address).then(|| nearest.name())
+    }
+
+    /// The addresses of the functions with this demangled `name`, such as the instances of a
+    /// generic one.
+    pub fn functions_named(&self, name: &str) -> &[Range<u64>] {
+        let by_name = self.by_name.get_or_init(|| {
+            let mut all = BTreeMap::<_, Vec<_>>::new();
+            for function in &self.functions {
+                all.entry(function.name()).or_default().push(function.addresses.clone());
+            }
+            all
+        });
+        by_name.get(name).map_or(&[], Vec::as_slice)
     }
 }

@@ -4,21 +4,27 @@
 #![allow(unsafe_code)]
 
 use std::fs::File;
-use std::os::fd::AsRawFd;
+use std::io;
+use std::ops::Range;
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
-use std::process::Command;
+use std::process::{Child, Command};
 use std::sync::atomic::AtomicI64;
 
 use nix::errno::Errno;
+use nix::fcntl::OFlag;
 use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{SigSet, Signal};
+use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
 use nix::sys::stat::{Mode, umask};
 use nix::sys::{prctl, ptrace};
-use nix::unistd::{Pid, getpid, getppid, setsid};
+use nix::unistd::{Pid, getpid, getppid, pipe2, setsid};
 use nix::{Result, libc};
 
 use super::abi::Siginfo;
+use super::credentials;
+use super::tracer_error::{TracerError, TracerResult};
 use crate::namespace::IpcKind;
 use crate::time::{MICROSECOND, Time};
 
@@ -32,10 +38,16 @@ pub(super) const TICK: Time = MICROSECOND;
 pub(super) const READS_MAX: i64 = 100;
 /// The longest wait that can end within a step. Go runs a handler only after a few such waits.
 pub(super) const BRIEF_WAIT: Time = MICROSECOND.times(100);
+/// Where `clock_gettime` begins in the page of code.
+pub(super) const CLOCK_OFFSET: usize = 832;
 /// Where the hash table of the vDSO's symbols is in the page of code.
 pub(super) const HASH_OFFSET: usize = 992;
 /// Where the shim begins in the page of code.
 pub(super) const SHIM_OFFSET: usize = 1024;
+/// Where the loop for injected system calls begins in the page of code.
+pub(super) const INJECTION_OFFSET: usize = 1760;
+/// Where the arguments of injected system calls are in the page of code.
+pub(super) const INJECTION_BUFFER: Range<u64> = 1792..2048;
 pub(super) const WAITERS_MAX: usize = 48;
 pub(super) const WORDS: usize = 4 * PAGE / size_of::<i64>();
 pub(super) const LOG_WORDS: usize = WORDS - Word::Log as usize;
@@ -87,6 +99,8 @@ std::arch::global_asm!(
     TICK = const TICK.nanos(),
     READS_MAX = const READS_MAX,
     BRIEF_WAIT = const BRIEF_WAIT.nanos(),
+    CLOCK_OFFSET = const CLOCK_OFFSET,
+    INJECTION_OFFSET = const INJECTION_OFFSET,
     HASH_OFFSET = const HASH_OFFSET,
     SHIM_OFFSET = const SHIM_OFFSET,
     LOG_SIZE = const LOG_WORDS * size_of::<i64>(),
@@ -113,34 +127,92 @@ unsafe extern "C" {
     pub(super) safe static VDSO: [u8; PAGE];
 }
 
-/// Makes the process that `command` starts a tracee of this thread, in a state that is the same for
-/// every host.
-pub(super) fn trace_on_exec(command: &mut Command) {
+/// A call by which a new process gets into a state that is the same for every host.
+struct Preparation {
+    name: &'static str,
+    run: fn() -> Result<()>,
+    remedy: Option<&'static str>,
+}
+
+const fn preparation(name: &'static str, run: fn() -> Result<()>) -> Preparation {
+    Preparation { name, run, remedy: None }
+}
+
+const PREPARATIONS: [Preparation; 6] = [
+    preparation("setsid", || setsid().map(drop)),
+    preparation("prctl(PR_SET_PDEATHSIG)", || prctl::set_pdeathsig(Signal::SIGKILL)),
+    preparation("rt_sigprocmask", reset_signals),
+    preparation("prlimit64", set_limits),
+    preparation("prctl(PR_SET_NO_NEW_PRIVS)", prctl::set_no_new_privs),
+    Preparation {
+        remedy: Some(
+            "Start a container with `--cap-add SYS_PTRACE`, and set `kernel.yama.ptrace_scope` to \
+             0 or 1. The call also fails under `strace -f`, and on an emulated processor",
+        ),
+        ..preparation("ptrace", ptrace::traceme)
+    },
+];
+
+fn reset_signals() -> Result<()> {
+    for signal in 1..=64 {
+        // SAFETY: the default action runs no code of this process.
+        unsafe { libc::signal(signal, libc::SIG_DFL) };
+    }
+    SigSet::empty().thread_set_mask()
+}
+
+fn set_limits() -> Result<()> {
+    for (resource, soft) in [(Resource::RLIMIT_STACK, 8 << 20), (Resource::RLIMIT_NOFILE, 1024)] {
+        let (_, hard) = getrlimit(resource)?;
+        setrlimit(resource, hard.min(soft), hard)?;
+    }
+    setrlimit(Resource::RLIMIT_CORE, 0, 0)
+}
+
+/// Starts `command` as a tracee of this thread, in a state that is the same for every host.
+pub(super) fn spawn_traced(mut command: Command) -> io::Result<Child> {
     let host = getpid();
+    // The child reports the index of a failed preparation here.
+    let (failures, report) = pipe2(OFlag::O_CLOEXEC | OFlag::O_NONBLOCK).of_tracer("pipe2")?;
     let prepare = move || {
-        setsid()?;
-        prctl::set_pdeathsig(Signal::SIGKILL)?;
-        if getppid() != host {
-            return Err(Errno::ESRCH.into());
-        }
-        for signal in 1..=64 {
-            // SAFETY: the default action runs no code of this process.
-            unsafe { libc::signal(signal, libc::SIG_DFL) };
-        }
-        SigSet::empty().thread_set_mask()?;
-        setrlimit(Resource::RLIMIT_CORE, 0, 0)?;
-        for (resource, soft) in [(Resource::RLIMIT_STACK, 8 << 20), (Resource::RLIMIT_NOFILE, 1024)]
-        {
-            let (_, hard) = getrlimit(resource)?;
-            setrlimit(resource, hard.min(soft), hard)?;
+        for (index, preparation) in (0..).zip(&PREPARATIONS) {
+            (preparation.run)().inspect_err(|_| _ = nix::unistd::write(&report, &[index]))?;
         }
         umask(Mode::from_bits_truncate(0o022));
-        prctl::set_no_new_privs()?;
-        personality::set(Persona::ADDR_NO_RANDOMIZE)?;
-        Ok(ptrace::traceme()?)
+        // Where this call is refused, the module `layout` makes up for it.
+        let _ = personality::set(Persona::ADDR_NO_RANDOMIZE);
+        if getppid() == host { Ok(()) } else { Err(Errno::ESRCH.into()) }
     };
     // SAFETY: the closure only makes system calls. It neither allocates nor takes a lock.
-    unsafe { command.pre_exec(prepare) };
+    unsafe { command.pre_exec(prepare) }.spawn().inspect_err(|error| {
+        let mut index = [0];
+        if nix::unistd::read(&failures, &mut index) == Ok(1) {
+            let Preparation { name, remedy, .. } = PREPARATIONS[usize::from(index[0])];
+            TracerError::record(name, Errno::from_raw(error.raw_os_error().unwrap_or(0)), remedy);
+        }
+    })
+}
+
+/// Receives a datagram on a Unix `socket` with `SO_PASSCRED`. Returns the process that has sent it,
+/// and the descriptor that it carries.
+pub(super) fn receive_descriptor(socket: &OwnedFd) -> Result<(Option<Pid>, Option<OwnedFd>)> {
+    let (mut control, flags) = (nix::cmsg_space!(libc::ucred, i32), MsgFlags::MSG_CMSG_CLOEXEC);
+    let message = recvmsg::<()>(socket.as_raw_fd(), &mut [], Some(&mut control), flags)?;
+    let (mut sender, mut file) = (None, None);
+    // Linux truncates the control messages if the receiver has no free descriptor.
+    for control in message.cmsgs().map_err(|_| Errno::EMFILE)? {
+        match control {
+            ControlMessageOwned::ScmCredentials(it) => sender = Some(Pid::from_raw(it.pid())),
+            ControlMessageOwned::ScmRights(descriptors) => {
+                for fd in descriptors {
+                    // SAFETY: Linux has just created this descriptor, and nothing else owns it.
+                    file = Some(unsafe { OwnedFd::from_raw_fd(fd) });
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok((sender, file))
 }
 
 /// Gives a new tracer thread a table of file descriptors with only the standard streams.
@@ -204,38 +276,65 @@ pub(super) fn swap_signal_mask(thread: Pid, mask: u64) -> Result<u64> {
 
 /// Removes an object of System V's IPC. A segment goes as soon as no process has it attached.
 pub(super) fn remove_ipc_object(kind: IpcKind, id: i32) {
-    // SAFETY: this command takes no pointer.
-    unsafe {
-        match kind {
-            IpcKind::Segment => libc::shmctl(id, libc::IPC_RMID, std::ptr::null_mut()),
-            IpcKind::Semaphores => libc::semctl(id, 0, libc::IPC_RMID),
-            IpcKind::Queue => libc::msgctl(id, libc::IPC_RMID, std::ptr::null_mut()),
-        }
+    let remove = || {
+        // SAFETY: this command takes no pointer.
+        Errno::result(unsafe {
+            match kind {
+                IpcKind::Segment => libc::shmctl(id, libc::IPC_RMID, std::ptr::null_mut()),
+                IpcKind::Semaphores => libc::semctl(id, 0, libc::IPC_RMID),
+                IpcKind::Queue => libc::msgctl(id, libc::IPC_RMID, std::ptr::null_mut()),
+            }
+        })
     };
+    // Root in a container may remove only its own objects.
+    if remove() == Err(Errno::EPERM)
+        && let Some(owner) = owner_of_ipc_object(kind, id)
+    {
+        credentials::as_effective_user(owner, || _ = remove());
+    }
+}
+
+fn owner_of_ipc_object(kind: IpcKind, id: i32) -> Option<u32> {
+    let table = std::fs::read_to_string(match kind {
+        IpcKind::Segment => "/proc/sysvipc/shm",
+        IpcKind::Semaphores => "/proc/sysvipc/sem",
+        IpcKind::Queue => "/proc/sysvipc/msg",
+    });
+    let mut rows = table.as_ref().ok()?.lines().map(str::split_whitespace);
+    let column = rows.next()?.position(|heading| heading == "uid")?;
+    rows.find(|row| row.clone().nth(1) == Some(&id.to_string()))?.nth(column)?.parse().ok()
 }
 
 /// The address at which the list of the robust futexes of `thread` begins, or null.
 pub(super) fn robust_list(thread: Pid) -> u64 {
     let (mut head, mut size) = (0_u64, 0_usize);
+    credentials::impersonate(thread);
     // SAFETY: both pointers are valid for writing a word.
-    unsafe {
+    let result = Errno::result(unsafe {
         libc::syscall(libc::SYS_get_robust_list, thread.as_raw(), &raw mut head, &raw mut size)
-    };
-    head
+    });
+    result.of_tracer("get_robust_list").map_or(0, |_| head)
 }
 
 /// Sends `signal` to `process`, or to its `thread` if one is given.
 pub(super) fn send_signal(process: Pid, thread: Option<Pid>, signal: i32) -> Result<()> {
-    // SAFETY: these calls take no pointer.
-    Errno::result(unsafe {
-        match thread {
-            Some(thread) => {
-                libc::syscall(libc::SYS_tgkill, process.as_raw(), thread.as_raw(), signal)
+    let send = || {
+        // SAFETY: these calls take no pointer.
+        Errno::result(unsafe {
+            match thread {
+                Some(thread) => {
+                    libc::syscall(libc::SYS_tgkill, process.as_raw(), thread.as_raw(), signal)
+                }
+                None => libc::kill(process.as_raw(), signal).into(),
             }
-            None => libc::kill(process.as_raw(), signal).into(),
-        }
-    })
-    .map(drop)
+        })
+    };
+    let sent = match send() {
+        // The process has changed its user, and the host lacks `CAP_KILL`.
+        Err(Errno::EPERM) => credentials::as_owner_of(thread.unwrap_or(process), send),
+        result => result,
+    };
+    sent.map(drop).of_tracer_if("kill", |errno| errno != Errno::EAGAIN)
 }
 
 pub(super) fn set_signal_info(thread: Pid, info: Siginfo) -> Result<()> {

@@ -1,18 +1,18 @@
 //! The registers and the memory of a stopped thread.
 
 use std::io::{IoSlice, IoSliceMut};
-use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::{Result, unistd::Pid};
-use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 use super::abi::{Iovec, Timespec};
-use super::sys;
+use super::tracer_error::TracerResult;
+use super::{credentials, sys};
 use crate::time::Time;
 
 const SYSCALL_SIZE: u64 = 2;
@@ -27,8 +27,8 @@ impl Tracee {
     pub fn read(self, address: u64, length: usize) -> Result<Vec<u8>> {
         let mut bytes = vec![0; length];
         let remote = [RemoteIoVec { base: address as usize, len: length }];
-        let read = process_vm_readv(self.0, &mut [IoSliceMut::new(&mut bytes)], &remote)?;
-        if read == length { Ok(bytes) } else { Err(Errno::EFAULT) }
+        let read = || process_vm_readv(self.0, &mut [IoSliceMut::new(&mut bytes)], &remote);
+        self.transfer("process_vm_readv", length, read).map(|()| bytes)
     }
 
     /// Reads an integer, or a struct of [`abi`](super::abi), at `address` in the thread's memory.
@@ -83,8 +83,8 @@ impl Tracee {
             return Ok(());
         }
         let remote = [RemoteIoVec { base: address as usize, len: bytes.len() }];
-        let written = process_vm_writev(self.0, &[IoSlice::new(bytes)], &remote)?;
-        if written == bytes.len() { Ok(()) } else { Err(Errno::EFAULT) }
+        let write = || process_vm_writev(self.0, &[IoSlice::new(bytes)], &remote);
+        self.transfer("process_vm_writev", bytes.len(), write)
     }
 
     /// Writes an integer, a struct of [`abi`](super::abi) or an array, unless the address is null.
@@ -113,12 +113,42 @@ impl Tracee {
         ptrace::write(self.0, address, i64::from_le_bytes(word))
     }
 
-    /// Copies the descriptor `fd` to the tracer. The thread must be the first of its process.
-    pub fn copy_descriptor(self, fd: i32) -> Result<OwnedFd> {
-        let process = rustix::process::Pid::from_raw(self.0.as_raw()).ok_or(Errno::ESRCH)?;
-        let copy = pidfd_open(process, PidfdFlags::empty())
-            .and_then(|process| pidfd_getfd(process, fd, PidfdGetfdFlags::empty()));
-        copy.map_err(|error| Errno::from_raw(error.raw_os_error()))
+    /// The path of the thread's file `name` in `/proc`. The tracer has access to that file until it
+    /// turns to another thread.
+    pub fn proc_path(self, name: impl AsRef<Path>) -> PathBuf {
+        credentials::impersonate(self.0);
+        Path::new(&format!("/proc/{}", self.0)).join(name)
+    }
+
+    /// The [`proc_path`](Self::proc_path) of the file that the thread has open as `fd`, or of its
+    /// working directory for `AT_FDCWD`.
+    pub fn descriptor_path(self, fd: i32) -> PathBuf {
+        match fd {
+            libc::AT_FDCWD => self.proc_path("cwd"),
+            _ => self.proc_path(format!("fd/{fd}")),
+        }
+    }
+
+    /// The contents of the thread's file `name` in `/proc`, which are empty if the file is gone.
+    pub fn read_proc(self, name: &str) -> Vec<u8> {
+        let bytes = std::fs::read(self.proc_path(name));
+        bytes.of_tracer_if("reading /proc", |errno| errno != Errno::ENOENT).unwrap_or_default()
+    }
+
+    /// Makes the system call `name` on the thread's memory, which must move all `length` bytes.
+    fn transfer(
+        self,
+        name: &'static str,
+        length: usize,
+        mut call: impl FnMut() -> Result<usize>,
+    ) -> Result<()> {
+        let mut moved = call();
+        if moved == Err(Errno::EPERM) {
+            credentials::impersonate(self.0);
+            moved = call();
+        }
+        let moved = moved.of_tracer_if(name, |errno| errno != Errno::EFAULT)?;
+        if moved == length { Ok(()) } else { Err(Errno::EFAULT) }
     }
 
     /// Waits for the thread's next stop, and returns the wait status.
@@ -187,17 +217,21 @@ pub(super) struct ProcFile(String);
 
 impl ProcFile {
     pub fn read(thread: Pid, name: &str) -> Self {
-        let bytes = std::fs::read(format!("/proc/{thread}/{name}")).unwrap_or_default();
-        Self(String::from_utf8_lossy(&bytes).into_owned())
+        Self(String::from_utf8_lossy(&Tracee(thread).read_proc(name)).into_owned())
     }
 
     pub fn into_text(self) -> String {
         self.0
     }
 
+    /// The words of the value of `name`.
+    pub fn fields(&self, name: &str) -> std::str::SplitWhitespace<'_> {
+        let value = self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+        value.unwrap_or_default().split_whitespace()
+    }
+
     pub fn field(&self, name: &str) -> Option<&str> {
-        let value = self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
-        value.split_whitespace().next()
+        self.fields(name).next()
     }
 
     pub fn number(&self, name: &str, radix: u32) -> Option<u64> {

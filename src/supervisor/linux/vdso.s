@@ -34,6 +34,9 @@ seedbed_supervisor_vdso:
     .long .Lname - .Lstrings
     .short 0x12, 1                              # a global function that is defined here
     .quad .Lclock_gettime - .Lelf, 0
+    .long .Lname_of_getcpu - .Lstrings
+    .short 0x12, 1
+    .quad .Lgetcpu - .Lelf, 0
     .long .Lname_of_gettimeofday - .Lstrings
     .short 0x12, 1
     .quad .Lgettimeofday - .Lelf, 0
@@ -41,7 +44,8 @@ seedbed_supervisor_vdso:
     .short 0x12, 1
     .quad .Ltime - .Lelf, 0
 .Lsymbol_versions:
-    .short 0, 2, 2, 2
+    .short 0, 2, 2, 2, 2
+.balign 4
 .Lversions:
     .short 1, 0, 2, 1                           # version 2, with one name
     .long 0x3ae75f6, 20, 0                      # the name's hash and offset
@@ -58,6 +62,8 @@ seedbed_supervisor_vdso:
     .asciz "__vdso_gettimeofday"
 .Lname_of_time:
     .asciz "__vdso_time"
+.Lname_of_getcpu:
+    .asciz "__vdso_getcpu"
 
 # int gettimeofday(struct timeval *rdi, struct timezone *rsi)
 .Lgettimeofday:
@@ -94,7 +100,14 @@ seedbed_supervisor_vdso:
 1:
     ret
 
+# int getcpu(unsigned *rdi, unsigned *rsi), without which rustix panics
+.Lgetcpu:
+    mov eax, 309
+    syscall
+    ret
+
 # int clock_gettime(clockid_t edi, struct timespec *rsi)
+.org .Lelf + {CLOCK_OFFSET}
 .Lclock_gettime:
     lea r8, [rip + .Lwords]
     cmp edi, 7
@@ -129,11 +142,11 @@ seedbed_supervisor_vdso:
     syscall
     ret
 
-# One bucket, which holds only symbol 1, unless clock.rs makes it begin with symbol 3.
+# One bucket, which begins with symbol 4, unless clock.rs makes it begin with symbol 2.
 .org .Lelf + {HASH_OFFSET}
 .Lhash:
-    .long 1, 2, 1                               # the numbers of buckets and symbols; the bucket
-    .long 0, 0, 1, 2                            # for each symbol, the next one
+    .long 1, 5, 4                               # the numbers of buckets and symbols; the bucket
+    .long 0, 0, 1, 2, 3                         # for each symbol, the next one
 
 # The shim. The registers are those of a system call, and r11 is the address of its instruction.
 # Like that instruction, it changes only rax, rcx and r11, besides the status flags.
@@ -232,6 +245,15 @@ seedbed_supervisor_vdso:
     mov qword ptr [rip + .Lwords + {READS_LEFT}], {READS_MAX}
     add r11, 2
     jmp r11
+
+# The loop of injection.rs. The tracer replaces each exit_group by the call that it wants.
+.org .Lelf + {INJECTION_OFFSET}
+1:
+    mov rbx, rax
+    mov eax, 231
+    syscall
+    jmp 1b
+
 .org .Lelf + 2048                               # The tracer writes the stubs here.
 .org .Lelf + 4096
 .Lwords:

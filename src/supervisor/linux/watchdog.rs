@@ -7,13 +7,12 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::libc;
-use nix::sys::signal::{Signal, kill};
 use nix::time::{ClockId, clock_getcpuclockid};
 use nix::unistd::{Pid, gettid};
 
 use super::clock::Snapshot;
-use super::sys;
 use super::tracee::ProcFile;
+use super::{credentials, sys};
 use crate::{Failure, Launch, Output, Switch};
 
 /// The time between two checks of a long step.
@@ -167,7 +166,7 @@ impl SharedState {
 
     pub fn kill(&self) {
         for process in self.processes().iter() {
-            let _ = kill(*process, Signal::SIGKILL);
+            let _ = sys::send_signal(*process, None, libc::SIGKILL);
         }
     }
 
@@ -324,7 +323,9 @@ impl Watchdog {
             return None;
         }
         *since_check = Duration::ZERO;
-        self.check_memory()
+        let failure = self.check_memory();
+        credentials::restore();
+        failure
     }
 
     fn check_memory(&self) -> Option<Failure> {
@@ -343,7 +344,10 @@ impl Watchdog {
             // other programs have mapped, so the files are those of the process that has the most.
             let files = statuses.iter().map(|status| bytes(status, "RssFile")).max().unwrap_or(0);
             let own = processes.iter().map(|process| {
-                let sizes = ProcFile::read(*process, "smaps_rollup");
+                let read = || ProcFile::read(*process, "smaps_rollup");
+                let is_barred = credentials::may_lose_access();
+                let sizes =
+                    if is_barred { credentials::as_owner_of(*process, read) } else { read() };
                 bytes(&sizes, "Pss_Anon") + bytes(&sizes, "Pss_Shmem")
             });
             let exact = files + own.sum::<u64>();

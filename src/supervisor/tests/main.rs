@@ -3,6 +3,7 @@
 
 mod calls;
 mod common;
+mod containers;
 mod decoder;
 mod disk;
 mod facts;
@@ -13,9 +14,12 @@ mod loopback;
 mod machines;
 mod namespaces;
 mod preemptions;
+#[path = "confine/profile.rs"]
+mod profile;
 mod runners;
 mod sockets;
 mod spins;
 mod steps;
 mod suites;
 mod table;
+mod vdso;

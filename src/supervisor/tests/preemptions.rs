@@ -7,6 +7,8 @@ use seedbed_supervisor::local::{Coverage, Tracer, with_tracer};
 use seedbed_supervisor::{Launch, Output, Preemption, Rules, Site, SiteKind, Switch};
 
 use crate::common::{MS, guest, shell};
+use crate::containers::inside;
+use crate::profile::Engine;
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);
 
@@ -76,9 +78,32 @@ fn a_preemption_before_the_store_that_coverage_finds_loses_an_update() {
     let racy = stores.into_iter().find(|site| count(order(site, 0)) == "1").expect("none is racy");
 
     assert_eq!(count(order(racy, 1)), "2", "the second thread comes after the first");
+    assert_eq!(inside(Engine::Docker, || count(order(racy, 0))), "1");
+
     let mut changed = racy.clone();
+    (changed.address, changed.function, changed.file) = (0x1000, None, "renamed".to_owned());
+    assert_eq!(count(order(&changed, 0)), "1", "the point is found by its offset");
     changed.code ^= 1 << 63;
     assert_eq!(count(order(&changed, 0)), "2", "other code gets no breakpoint");
+    (changed.offset, changed.function) = (racy.offset + 64, racy.function.clone());
+    assert_eq!(count(order(&changed, 0)), "1", "the point is found by its function");
+}
+
+#[test]
+fn a_point_in_a_library_is_found_at_another_address() {
+    let launch = counter();
+    let in_library = sites_of(&launch).into_iter().filter(|site| site.file.starts_with("libc"));
+    let orders =
+        Vec::from_iter(in_library.take(30).map(|site| Preemption::new(Some(site), 0, 150)));
+    let preemptions = |orders: &[Preemption]| {
+        let outputs = steps_with(&launch, orders).concat();
+        Vec::from_iter(outputs.iter().map(|output| output.switches.len()))
+    };
+    let mut moved = orders.clone();
+    moved.iter_mut().flat_map(|order| &mut order.site).for_each(|site| site.address -= 0x3000);
+    let expected = preemptions(&orders);
+    assert!(expected.iter().sum::<usize>() > 10, "{expected:?}");
+    assert_eq!(preemptions(&moved), expected);
 }
 
 #[test]

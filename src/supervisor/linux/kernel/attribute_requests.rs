@@ -66,7 +66,7 @@ pub(super) fn request(call: &Syscall) -> Option<(Attribute, PathBuf)> {
     };
     let (descriptor, address) = named;
     let real = if address == 0 || call.tracee.read_path(address).ok()?.is_empty() {
-        std::fs::canonicalize(format!("/proc/{}/fd/{}", call.tracee.0, descriptor as i32)).ok()?
+        call.tracee.descriptor_path(descriptor as i32).canonicalize().ok()?
     } else if flags & NO_FOLLOW == 0 {
         followed(call, path(call, named).ok()?).canonicalize().ok()?
     } else {

@@ -111,7 +111,7 @@ impl Kernel {
     /// Notes the `changes` of `call`, which has succeeded with `result`.
     pub(super) fn complete_changes(&self, call: &Syscall, changes: Vec<Change>, result: i64) {
         for Change { path, before, effect } in changes {
-            let descriptor = PathBuf::from(format!("/proc/{}/fd/{result}", call.tracee.0));
+            let descriptor = call.tracee.descriptor_path(result as i32);
             let (real, fresh) = match effect {
                 Effect::CreatesOpen => {
                     let file = descriptor.metadata().ok().as_ref().map(Identity::of);

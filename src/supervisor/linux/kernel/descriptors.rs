@@ -16,9 +16,15 @@ use nix::poll::PollFlags;
 use nix::sys::stat::{FileStat, fstat};
 use nix::unistd::Pid;
 use rustix::event::{self, PollFd, Timespec, poll};
+use rustix::io;
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 use crate::identity::Identity;
+use crate::linux::credentials;
+use crate::linux::descriptor_passing::Channel;
+use crate::linux::injection::with_thread;
+use crate::linux::tracee::Tracee;
+use crate::linux::tracer_error::TracerResult;
 
 const COPIES_MAX: usize = 128;
 
@@ -33,7 +39,7 @@ pub(super) struct File {
 
 impl File {
     pub fn new(fd: OwnedFd) -> Result<Self> {
-        Ok(Self { status: fstat(&fd)?, fd, is_located: Cell::new(false) })
+        Ok(Self { status: fstat(&fd).of_tracer("fstat")?, fd, is_located: Cell::new(false) })
     }
 
     /// The type of the file, such as `S_IFREG`.
@@ -51,7 +57,7 @@ impl File {
         // The `poll` of nix does not know `POLLRDHUP`.
         let wanted = event::PollFlags::from_bits_retain(wanted.bits().cast_unsigned());
         let mut polled = [PollFd::new(&self.fd, wanted)];
-        while poll(&mut polled, Some(&Timespec::default())) == Err(rustix::io::Errno::INTR) {}
+        while poll(&mut polled, Some(&Timespec::default())) == Err(io::Errno::INTR) {}
         PollFlags::from_bits_retain(polled[0].revents().bits().cast_signed())
     }
 
@@ -64,33 +70,63 @@ impl File {
     }
 }
 
+/// A way to copy the descriptors of a process.
+enum Way {
+    /// `pidfd_getfd`, on this descriptor of the process.
+    Direct(OwnedFd),
+    /// The process sends them over this channel, because `pidfd_getfd` is refused.
+    Sent(Channel),
+}
+
 /// The tracer's access to the file descriptors of one process.
 pub(super) struct Descriptors {
-    pidfd: OwnedFd,
+    first_thread: Tracee,
+    /// The address at which the process has the memory that it shares with the tracer.
+    pub shared: u64,
+    /// The way by which descriptors are copied; `None` if a channel has yet to be created.
+    way: Cell<Option<Way>>,
     /// The cached copies, by the number of the descriptor in the process.
     copies: RefCell<BTreeMap<i32, Rc<File>>>,
 }
 
 /// The numbers of the descriptors that the process of `thread` has open, in ascending order.
 pub(super) fn open_descriptors(thread: Pid) -> BTreeSet<i32> {
-    let entries = std::fs::read_dir(format!("/proc/{thread}/fd")).into_iter().flatten().flatten();
+    let entries = Tracee(thread).proc_path("fd").read_dir().of_tracer("reading /proc");
+    let entries = entries.into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 
-fn errno(error: rustix::io::Errno) -> Errno {
-    Errno::from_raw(error.raw_os_error())
-}
-
 impl Descriptors {
-    pub fn of(process: Pid) -> Result<Self> {
-        let pid = rustix::process::Pid::from_raw(process.as_raw()).ok_or(Errno::ESRCH)?;
-        let pidfd = pidfd_open(pid, PidfdFlags::empty()).map_err(errno)?;
-        Ok(Self { pidfd, copies: RefCell::default() })
+    pub fn of(process: Pid) -> Self {
+        let pid = rustix::process::Pid::from_raw(process.as_raw());
+        let way = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok()).map(Way::Direct);
+        Self {
+            first_thread: Tracee(process),
+            shared: 0,
+            way: way.into(),
+            copies: RefCell::default(),
+        }
     }
 
     /// Copies the process's descriptor `fd` to the tracer, without caching the copy.
     pub fn copy(&self, fd: i32) -> Result<OwnedFd> {
-        pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map_err(errno)
+        credentials::impersonate(self.first_thread.0);
+        let way = self.way.take().map_or_else(|| Channel::new().map(Way::Sent), Ok)?;
+        let is_tracers = |errno| errno != Errno::EBADF;
+        let copy = match &way {
+            Way::Direct(process) => match pidfd_getfd(process, fd, PidfdGetfdFlags::empty()) {
+                Err(io::Errno::PERM | io::Errno::ACCESS | io::Errno::NOSYS) => {
+                    return self.copy(fd);
+                }
+                copy => copy.of_tracer_if("pidfd_getfd", is_tracers),
+            },
+            Way::Sent(channel) => {
+                with_thread(self.first_thread, self.shared, |it| channel.fetch(it, fd))
+                    .of_tracer_if("copying a descriptor", is_tracers)
+            }
+        };
+        self.way.set(Some(way));
+        copy
     }
 
     pub fn get(&self, fd: i32) -> Result<Rc<File>> {

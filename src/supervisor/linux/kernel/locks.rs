@@ -21,6 +21,7 @@ use super::thread::{Action, Event, Syscall, Wait};
 use crate::Rules;
 use crate::linux::clock::Deadline;
 use crate::linux::tracee::checked;
+use crate::linux::tracer_error::{TracerResult, is_exhaustion};
 use crate::time::{MILLISECOND, Time};
 
 /// The flags with any of which `open` returns at once, even for a named pipe.
@@ -48,21 +49,20 @@ impl NamedPath {
             (libc::SYS_openat, [directory, address, ..]) => (directory as i32, address),
             (_, [address, ..]) => (libc::AT_FDCWD, address),
         };
-        let directory = match directory {
-            libc::AT_FDCWD => format!("/proc/{}/cwd", call.tracee.0),
-            _ => format!("/proc/{}/fd/{directory}", call.tracee.0),
-        };
+        let directory = call.tracee.descriptor_path(directory);
         let path = call.tracee.read_path(address)?;
-        Ok(Self { directory: directory.into(), path: OsStr::from_bytes(&path).into() })
+        Ok(Self { directory, path: OsStr::from_bytes(&path).into() })
     }
 
     /// Opens the path in the tracer with `flags`. Fails for a name such as `/dev/stdin`, which
     /// means another file to the tracer.
     fn open(&self, flags: OFlag) -> Result<OwnedFd> {
         let directory =
-            fcntl::open(&self.directory, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty())?;
+            fcntl::open(&self.directory, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty())
+                .of_tracer_if("open", is_exhaustion)?;
         let how = OpenHow::new().flags(flags | OFlag::O_CLOEXEC);
         fcntl::openat2(directory, &self.path, how.resolve(ResolveFlag::RESOLVE_NO_MAGICLINKS))
+            .of_tracer_if("openat2", |errno| is_exhaustion(errno) || errno == Errno::ENOSYS)
     }
 
     fn is_named_pipe(&self) -> bool {

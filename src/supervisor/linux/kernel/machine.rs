@@ -11,6 +11,7 @@ use crate::Rules;
 use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timex, Timezone, Tms};
 use crate::linux::processor::{self, Patch};
 use crate::linux::tracee::{Tracee, checked};
+use crate::linux::tracer_error::TracerResult;
 use crate::time::{MICROSECOND, MILLISECOND, NANOSECOND, SECOND};
 
 /// The bytes of memory that the machine seems to have. Half of them seem to be free.
@@ -69,7 +70,7 @@ impl Kernel {
         if !is_private_code {
             return Ok(Action::Pass);
         }
-        let all = processor::patches(format!("/proc/{}/fd/{}", call.tracee.0, fd as i32).as_ref());
+        let all = processor::patches(&call.tracee.descriptor_path(fd as i32));
         let is_mapped =
             |patch: &&Patch| patch.offset >= offset && patch.offset - offset + 2 <= length;
         if !all.iter().any(|patch| is_mapped(&patch)) {
@@ -77,7 +78,8 @@ impl Kernel {
         }
         let address = call.execute(call.number(), &[])?;
         for patch in all.iter().filter(is_mapped).filter(|_| checked(address).is_ok()) {
-            call.tracee.write_code(address as u64 + (patch.offset - offset), &patch.trap)?;
+            let place = address as u64 + (patch.offset - offset);
+            call.tracee.write_code(place, &patch.trap).of_tracer("patching a library")?;
         }
         Ok(Action::Executed(address))
     }

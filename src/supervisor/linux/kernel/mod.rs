@@ -3,7 +3,8 @@
 //! This file has the state. `scheduler` picks threads, `stops` runs them, and `preemptions` carries
 //! out the pending preemptions. `thread` and `descriptors` have the state of threads and of open
 //! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, `points`
-//! finds those at which faults can strike, and the other modules handle one family of calls each.
+//! finds those at which faults can strike, and `guards` keeps the program within the tracer's
+//! reach. The other modules handle one family of calls each.
 
 mod attribute_requests;
 mod changes;
@@ -13,6 +14,7 @@ mod disk;
 mod fast_calls;
 mod files;
 mod futex;
+mod guards;
 mod ipc;
 mod jitter;
 mod locks;
@@ -34,6 +36,7 @@ mod stops;
 mod syscalls;
 mod thread;
 mod timers;
+mod user_ids;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -45,7 +48,6 @@ use std::time::Duration;
 
 use nix::libc;
 use nix::sys::ptrace::{self, Options};
-use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -55,8 +57,9 @@ use super::coverage::Coverage;
 use super::shared::Shared;
 use super::shim::Shim;
 use super::tracee::Tracee;
+use super::tracer_error::{TracerError, TracerResult};
 use super::watchdog::SharedState;
-use super::{core_file, loader, sys};
+use super::{core_file, credentials, loader, sys};
 use crate::devices::Devices;
 use crate::network::Interface;
 use crate::point::Point;
@@ -177,9 +180,10 @@ impl Drop for Children {
         self.shared_state.processes().clear();
         while let Ok((child, status)) = sys::wait_in(self.group) {
             if libc::WIFSTOPPED(status) {
-                let _ = kill(child, Signal::SIGKILL);
+                let _ = sys::send_signal(child, None, libc::SIGKILL);
             }
         }
+        credentials::restore();
     }
 }
 
@@ -196,20 +200,9 @@ impl Drop for Kernel {
     }
 }
 
-pub(super) fn refused<E: Into<io::Error>>(what: &str) -> impl Fn(E) -> io::Error {
-    move |error| {
-        io::Error::new(io::ErrorKind::Unsupported, format!("{what} fails: {}", error.into()))
-    }
-}
-
-/// Starts the first process of a program, stopped before its first instruction, with all its traps.
-fn spawn(launch: &Launch, devices: &Devices) -> io::Result<(Child, Children)> {
-    let mut command = launch.command()?;
-    sys::trace_on_exec(&mut command);
-    let child = command.spawn().map_err(|error| match error.raw_os_error() {
-        Some(libc::EPERM | libc::ENOSYS) => refused("ptrace or personality")(error),
-        _ => error,
-    })?;
+/// Starts the first process of a program, stopped before its first instruction.
+fn spawn(launch: &Launch) -> io::Result<(Child, Children)> {
+    let child = sys::spawn_traced(launch.command()?)?;
     let tracee = Tracee(Pid::from_raw(child.id() as i32));
     let children =
         Children { shared_state: Arc::new(SharedState::of_this_thread()), group: tracee.0 };
@@ -221,21 +214,21 @@ fn spawn(launch: &Launch, devices: &Devices) -> io::Result<(Child, Children)> {
         | Options::PTRACE_O_TRACECLONE
         | Options::PTRACE_O_TRACEFORK
         | Options::PTRACE_O_TRACEEXEC;
-    ptrace::setoptions(tracee.0, options).map_err(refused("ptrace"))?;
-    loader::install_traps(tracee, syscalls::trapped(launch.rules, devices), launch.rules)
-        .map_err(refused("seccomp"))?;
+    ptrace::setoptions(tracee.0, options).of_tracer("ptrace(PTRACE_SETOPTIONS)")?;
     Ok((child, children))
 }
 
 impl Kernel {
     /// Loads a program. The calling thread becomes its tracer.
     pub fn start(launch: &Launch, devices: Devices) -> io::Result<Self> {
-        let (child, children) = spawn(launch, &devices)?;
+        let (child, children) = spawn(launch)?;
         let tracee = Tracee(children.group);
+        let reserved = loader::take_over(tracee)?;
+        let trapped = [syscalls::trapped(launch.rules, &devices), guards::trapped()];
+        loader::install_traps(tracee, trapped, launch.rules)?;
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
-        let process = Process::new(tracee.0, root - 1, [root; 2]).map_err(refused("pidfd_open"))?;
-        process.descriptors.get(0).map_err(refused("pidfd_getfd"))?;
+        let process = Process::new(tracee.0, root - 1, [root; 2]);
         let shared = Rc::new(Shared::new()?);
         let mut kernel = Self {
             children,
@@ -280,7 +273,7 @@ impl Kernel {
             failure: None,
         };
         kernel.children.shared_state.clock_path.get_or_init(|| kernel.shared.path());
-        kernel.prepare_image(root).map_err(refused("mapping the virtual clock"))?;
+        kernel.prepare_image(root, reserved)?;
         Ok(kernel)
     }
 
@@ -301,7 +294,10 @@ impl Kernel {
     /// Writes a core file of the program's first process, and returns the path of its executable.
     pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
         let own = self.threads.iter().filter(|(_, thread)| thread.process == self.root);
-        core_file::write(path, &Vec::from_iter(own.map(|(id, thread)| (*id, thread.tracee))))
+        let threads = Vec::from_iter(own.map(|(id, thread)| (*id, thread.tracee)));
+        let written = core_file::write(path, &threads);
+        credentials::restore();
+        written
     }
 
     pub fn queue_signal(&mut self, signal: i32) {
@@ -320,7 +316,7 @@ impl Kernel {
             self.note_activity();
         }
         self.coverage = coverage.as_deref_mut().map(std::mem::take);
-        let wake = self.send_queued_signals().and_then(|()| self.run_until_idle());
+        let wake = self.attend(|it| it.send_queued_signals().and_then(|()| it.run_until_idle()));
         let wake = wake.unwrap_or_else(|error| {
             self.failure.get_or_insert(match error {
                 // Nothing else takes a thread out of a ptrace stop.
@@ -350,10 +346,23 @@ impl Kernel {
         }
     }
 
-    fn prepare_image(&mut self, process: Id) -> nix::Result<()> {
+    /// Runs `work` on the program. An error of the tracer's own calls becomes the program's
+    /// failure, in the place of any that has followed from it.
+    fn attend<T>(&mut self, work: impl FnOnce(&mut Kernel) -> T) -> T {
+        TracerError::take();
+        let result = work(self);
+        credentials::restore();
+        if let Some(error) = TracerError::take() {
+            self.failure = Some(Failure::Unsupervised(error.to_string()));
+        }
+        result
+    }
+
+    fn prepare_image(&mut self, process: Id, reserved: u64) -> nix::Result<()> {
         let (tracee, random) = (Tracee(self.process(process)?.real), self.random_bytes(16));
-        let shims = loader::prepare_image(tracee, &self.shared, self.rules, &random)?;
-        self.process(process)?.image = Image { shims, ..Image::default() };
+        let (shared, shims) = loader::prepare_image(tracee, &self.shared, self.rules, &random)
+            .of_tracer("mapping the virtual clock")?;
+        self.process(process)?.set_image(Image { shared, shims, reserved, ..Image::default() });
         self.devices.namespace.iter().for_each(|namespace| namespace.note_executable(tracee));
         Ok(())
     }

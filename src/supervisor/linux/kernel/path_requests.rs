@@ -11,6 +11,7 @@ use nix::libc::*;
 
 use super::thread::Syscall;
 use crate::linux::tracee::Tracee;
+use crate::linux::tracer_error::TracerResult;
 
 pub(super) const WORKING_DIRECTORY: u64 = AT_FDCWD as u64;
 /// The most symbolic links that Linux follows in one path.
@@ -32,7 +33,9 @@ pub(super) enum Access {
 
 /// Reads the symbolic link `name` in what is `/proc/self` to `tracee`.
 pub(super) fn own_link(tracee: Tracee, name: &Path) -> Result<PathBuf> {
-    nix::fcntl::readlink(&Path::new(&format!("/proc/{}", tracee.0)).join(name)).map(PathBuf::from)
+    nix::fcntl::readlink(&tracee.proc_path(name))
+        .map(PathBuf::from)
+        .of_tracer_if("reading /proc", |errno| errno == nix::Error::EACCES)
 }
 
 /// A system call that may change a file by its path, with its decoded arguments.
@@ -83,11 +86,8 @@ pub(super) fn request(call: &Syscall) -> Result<Option<Request>> {
 pub(super) fn path(call: &Syscall, (directory, address): Named) -> Result<PathBuf> {
     let bytes = call.tracee.read_path(address)?;
     let path = Path::new(OsStr::from_bytes(&bytes));
-    let directory = match directory as i32 {
-        AT_FDCWD => format!("/proc/{}/cwd", call.tracee.0),
-        directory => format!("/proc/{}/fd/{directory}", call.tracee.0),
-    };
-    Ok(of_tracee(call, path).unwrap_or_else(|| Path::new(&directory).join(path)))
+    let directory = call.tracee.descriptor_path(directory as i32);
+    Ok(of_tracee(call, path).unwrap_or_else(|| directory.join(path)))
 }
 
 /// Translates a `path` such as `/proc/self/fd/1`, which means another file to each process, to the
@@ -96,7 +96,7 @@ fn of_tracee(call: &Syscall, path: &Path) -> Option<PathBuf> {
     let own = [("/proc/self", "."), ("/proc/thread-self", "."), ("/dev/fd", "fd")];
     own.into_iter().find_map(|(prefix, directory)| {
         let rest = path.strip_prefix(prefix).ok()?;
-        Some(Path::new(&format!("/proc/{}/{directory}", call.tracee.0)).join(rest))
+        Some(call.tracee.proc_path(directory).join(rest))
     })
 }
 

@@ -10,9 +10,10 @@ use nix::{Result, libc};
 use super::Kernel;
 use super::thread::{Id, Priority, Syscall};
 use crate::linux::coverage::{Coverage, Target};
+use crate::linux::sites::{self, Location};
 use crate::linux::tracee::Tracee;
 use crate::time::MICROSECOND;
-use crate::{Preemption, Switch};
+use crate::{Preemption, Site, Switch};
 
 const PENDING_MAX: usize = 8;
 const SWITCHES_MAX: usize = 100;
@@ -22,12 +23,14 @@ pub(super) struct PendingPreemption {
     preemption: Preemption,
     /// How many more times threads pass the preemption point before one is stopped.
     skips_left: u32,
+    /// The addresses of the instructions that stand for the preemption point in this program.
+    addresses: Vec<u64>,
 }
 
 impl PendingPreemption {
-    /// The address of the preemption point; `None` for a preemption before a write.
-    fn address(&self) -> Option<u64> {
-        self.preemption.site.as_ref().map(|site| site.address)
+    /// Whether the preemption is at the instruction with `address`, or before a write for `None`.
+    fn is_at(&self, address: Option<u64>) -> bool {
+        address.map_or(self.preemption.site.is_none(), |address| self.addresses.contains(&address))
     }
 }
 
@@ -51,16 +54,33 @@ pub(super) enum AfterBreakpoint {
 
 impl Kernel {
     pub fn arm_preemption(&mut self, preemption: Preemption) {
-        if self.pending_preemptions.len() == PENDING_MAX {
-            self.withdraw_preemption(0);
-        }
-        if let Some(site) = preemption.site.as_ref().filter(|_| !self.has_shared_code()) {
+        let addresses = self.attend(|kernel| {
+            if kernel.pending_preemptions.len() == PENDING_MAX {
+                kernel.withdraw_preemption(0);
+            }
+            preemption.site.as_ref().map(|site| kernel.set_breakpoints_at(site)).unwrap_or_default()
+        });
+        let skips_left = preemption.skips;
+        self.pending_preemptions.push(PendingPreemption { preemption, skips_left, addresses });
+    }
+
+    /// Sets breakpoints at the instructions that stand for `site`, and returns their addresses.
+    fn set_breakpoints_at(&mut self, site: &Site) -> Vec<u64> {
+        let is_in_place = self.processes.values().any(|process| {
+            process.image.breakpoints.code(Tracee(process.real), site.address) == Some(site.code)
+        });
+        let locations = match is_in_place {
+            true => vec![Location { address: site.address, code: site.code }],
+            false => sites::find(site, self.processes.values().map(|it| Tracee(it.real))),
+        };
+        if !self.has_shared_code() {
             for process in self.processes.values_mut() {
-                process.image.breakpoints.insert(Tracee(process.real), site.address, site.code);
+                for &Location { address, code } in &locations {
+                    process.image.breakpoints.insert(Tracee(process.real), address, code);
+                }
             }
         }
-        self.pending_preemptions
-            .push(PendingPreemption { skips_left: preemption.skips, preemption });
+        locations.iter().map(|location| location.address).collect()
     }
 
     /// Whether the child of a `vfork` shares its parent's memory, and so would run into the
@@ -71,9 +91,9 @@ impl Kernel {
 
     fn withdraw_preemption(&mut self, index: usize) -> Preemption {
         let pending = self.pending_preemptions.remove(index);
-        let is_needed =
-            self.pending_preemptions.iter().any(|other| other.address() == pending.address());
-        if let Some(address) = pending.address().filter(|_| !is_needed) {
+        let others = &self.pending_preemptions;
+        let is_unused = |address: &u64| !others.iter().any(|other| other.is_at(Some(*address)));
+        for address in pending.addresses.into_iter().filter(is_unused) {
             for process in self.processes.values_mut() {
                 process.image.breakpoints.remove(Tracee(process.real), address);
             }
@@ -82,15 +102,13 @@ impl Kernel {
     }
 
     pub(super) fn awaits_write_to_preempt(&self) -> bool {
-        self.threads.len() > 1
-            && self.pending_preemptions.iter().any(|pending| pending.address().is_none())
+        self.threads.len() > 1 && self.pending_preemptions.iter().any(|pending| pending.is_at(None))
     }
 
     /// Notes that a thread has reached the preemption point at `address`, or a write for `None`.
     /// Removes and returns the first pending preemption there, if it has no skips left.
     fn due_preemption(&mut self, address: Option<u64>) -> Option<Preemption> {
-        let index =
-            self.pending_preemptions.iter().position(|pending| pending.address() == address)?;
+        let index = self.pending_preemptions.iter().position(|pending| pending.is_at(address))?;
         if let Some(left) = self.pending_preemptions[index].skips_left.checked_sub(1) {
             self.pending_preemptions[index].skips_left = left;
             return None;

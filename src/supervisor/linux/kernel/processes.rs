@@ -17,12 +17,13 @@ use super::Kernel;
 use super::descriptors::Descriptors;
 use super::futex::ANY_BIT;
 use super::signals::SignalInfo;
-use super::thread::{Action, Event, Id, Position, Syscall, Thread};
+use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
-use crate::linux::abi::{Rusage, SiginfoHead};
+use crate::linux::abi::{Rlimit, Rusage, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
+use crate::linux::injection::with_thread;
 use crate::linux::tracee::Tracee;
-use crate::linux::{coverage, sys};
+use crate::linux::{coverage, loader, sys};
 use crate::time::Time;
 use crate::{Failure, Rules};
 
@@ -51,9 +52,15 @@ pub(super) struct Process {
     pub signals: BTreeMap<i32, SignalInfo>,
 }
 
-/// The tracer's changes to the code of a process since its last `exec`.
+/// The tracer's changes to a process since its last `exec`.
 #[derive(Default)]
 pub(super) struct Image {
+    /// The address at which the process has the memory that it shares with the tracer.
+    pub shared: u64,
+    /// The bytes of address space that the tracer has reserved, for the sake of fixed addresses.
+    pub reserved: u64,
+    /// Whether the process would be undumpable without the tracer.
+    pub seems_undumpable: bool,
     /// The addresses at which the process has mapped the shim.
     pub shims: Vec<u64>,
     /// For each address after a `syscall` that the shim could serve, the number of stops there.
@@ -63,20 +70,23 @@ pub(super) struct Image {
 }
 
 impl Process {
-    pub fn new(real: Pid, parent: Id, [group, session]: [Id; 2]) -> Result<Self> {
-        let (descriptors, image) = (Descriptors::of(real)?, Image::default());
+    pub fn new(real: Pid, parent: Id, [group, session]: [Id; 2]) -> Self {
+        let (descriptors, image) = (Descriptors::of(real), Image::default());
         let (started, death_signal, signals) = Default::default();
-        Ok(Self {
-            real,
-            descriptors,
-            image,
-            parent,
-            group,
-            session,
-            started,
-            death_signal,
-            signals,
-        })
+        Self { real, descriptors, image, parent, group, session, started, death_signal, signals }
+    }
+
+    pub fn set_image(&mut self, image: Image) {
+        self.descriptors.shared = image.shared;
+        self.image = image;
+    }
+}
+
+impl Image {
+    /// The image of a child that `fork` creates.
+    fn forked(&self) -> Image {
+        let Image { shared, reserved, seems_undumpable, .. } = *self;
+        Image { shared, reserved, seems_undumpable, shims: self.shims.clone(), ..Image::default() }
     }
 }
 
@@ -144,11 +154,12 @@ impl Kernel {
         self.last_id += 1;
         let id = self.last_id;
         let mut thread = Thread::new(tracee, call.process);
+        thread.apparent_ids = self.thread(call.thread)?.apparent_ids;
         if !has(libc::CLONE_THREAD) {
             self.children.shared_state.processes().insert(tracee.0);
             let parent = self.process(call.process)?;
-            let mut child = Process::new(tracee.0, call.process, [parent.group, parent.session])?;
-            child.image.shims.clone_from(&parent.image.shims);
+            let mut child = Process::new(tracee.0, call.process, [parent.group, parent.session]);
+            child.set_image(parent.image.forked());
             child.started = self.clock.read(libc::CLOCK_MONOTONIC);
             self.processes.insert(id, child);
             thread.process = id;
@@ -188,13 +199,15 @@ impl Kernel {
 
     pub(super) fn after_exec(&mut self, process: Id) -> Result<()> {
         let tracee = Tracee(self.process(process)?.real);
+        let ids = self.threads.get(&process).and_then(|thread| thread.apparent_ids);
+        let apparent_ids = ids.map(|both| both.map(|ids| Ids { saved: ids.effective, ..ids }));
         self.forget_threads(process);
-        self.threads.insert(process, Thread::new(tracee, process));
+        self.threads.insert(process, Thread { apparent_ids, ..Thread::new(tracee, process) });
         self.timers.retain(|(owner, id), _| *owner != process || !matches!(id, TimerId::Posix(_)));
         self.process(process)?.descriptors.forget(&(0..=u32::MAX));
         self.releases += 1;
         tracee.run_to_call_boundary()?;
-        self.prepare_image(process)
+        self.prepare_image(process, loader::take_over(tracee)?)
     }
 
     fn forget_threads(&mut self, process: Id) {
@@ -391,6 +404,37 @@ impl Kernel {
             call.replace_argument(1, self.thread(id as Id)?.tracee.0.as_raw() as u64);
         }
         Ok(Action::Pass)
+    }
+
+    /// Handles `prlimit64`. The address space that the tracer has reserved does not count towards
+    /// the program's limit.
+    pub(super) fn resource_limit(&mut self, call: &mut Syscall) -> Result<Action> {
+        let [id, resource, new, old, ..] = call.arguments();
+        let Image { shared, reserved, .. } = self.process(call.process)?.image;
+        if reserved == 0 || resource as i32 != libc::RLIMIT_AS as i32 {
+            return self.with_real_id(call);
+        }
+        let real = if id as Id == 0 { 0 } else { self.thread(id as Id)?.tracee.0.as_raw() };
+        let shifted = |address: u64, shift: fn(u64, u64) -> u64| {
+            let Rlimit { cur, max } = call.tracee.read_value(address)?;
+            let [cur, max] = [cur, max].map(|limit| {
+                if limit == libc::RLIM_INFINITY { limit } else { shift(limit, reserved) }
+            });
+            Result::Ok(Rlimit { cur, max })
+        };
+        with_thread(call.tracee, shared, |injector| {
+            let new =
+                if new == 0 { 0 } else { injector.push(&shifted(new, u64::saturating_add)?)? };
+            injector.call(call.number(), &[real as u64, resource, new, old])
+        })?;
+        if old != 0 {
+            call.tracee.write_value(old, &shifted(old, u64::saturating_sub)?)?;
+        }
+        // The actions are those of `with_real_id`, so that threads switch as on any other host.
+        if id as Id != 0 {
+            return call.execute(call.number(), &[0, resource, 0, 0]).map(Action::Executed);
+        }
+        call.answer(0).map(|()| Action::Pass)
     }
 
     /// Lets Linux run a call whose first argument is the virtual id of a thread, with the real id

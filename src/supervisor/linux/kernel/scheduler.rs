@@ -6,7 +6,9 @@ use rand_chacha::rand_core::Rng;
 use super::syscalls::Refusal;
 use super::thread::{Action, Event, Id, Polling, Priority, Syscall, Thread, Wait};
 use super::{Kernel, locks, syscalls};
+use crate::linux::mappings::note_secret_memory;
 use crate::linux::sys::BRIEF_WAIT;
+use crate::linux::tracer_error::TracerError;
 use crate::output::Denied;
 use crate::time::{MILLISECOND, Time};
 use crate::{Rules, Switch};
@@ -65,7 +67,7 @@ impl Kernel {
         if let Some((id, _)) = self.stopped.take() {
             self.run_thread(id)?;
         }
-        while self.failure.is_none() {
+        while self.failure.is_none() && !TracerError::is_recorded() {
             if self.stopped.is_some() {
                 return Ok(Some(self.clock.now()));
             }
@@ -234,6 +236,9 @@ impl Kernel {
         let action = self.dispatch(&mut call);
         call.is_resumed = matches!(action, Ok(Action::Stop(_)));
         let error = action.as_ref().err().copied();
+        if error == Some(nix::Error::EFAULT) {
+            note_secret_memory(call.tracee);
+        }
         if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, self.rules)) {
             self.note_denial(Denied::Call(name));
         }

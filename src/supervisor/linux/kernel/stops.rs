@@ -8,6 +8,7 @@ use super::thread::{Event, Id, Priority, Syscall, Thread, Wait};
 use super::{Kernel, syscalls};
 use crate::linux::spin::{self, Probe};
 use crate::linux::sys;
+use crate::linux::tracer_error::TracerError;
 use crate::{Failure, Switch};
 
 /// The most single steps that the first probe for a spin takes. Later probes are ever longer and
@@ -76,6 +77,9 @@ impl Kernel {
         since_syscall: &mut SinceSyscall,
     ) -> Result<Option<i32>> {
         self.prepare_coverage(id)?;
+        if TracerError::is_recorded() {
+            return Err(nix::Error::ECANCELED);
+        }
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
         let real_process = self.process(process)?.real;
         let may_end = signal != 0 || std::mem::take(&mut self.slice.may_end_process);
@@ -116,10 +120,11 @@ impl Kernel {
             if std::mem::take(&mut since_syscall.is_signal_pending) {
                 return tracee.rewind_call(registers).map(|()| Next::Resume(0));
             }
+            // A guarded call is unobserved, too.
             if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
                 self.clock.tick();
             }
-            return Ok(Next::Syscall(Box::new(Syscall {
+            let call = Syscall {
                 thread: id,
                 process,
                 tracee,
@@ -129,7 +134,12 @@ impl Kernel {
                 written: 0,
                 replaced_arguments: None,
                 is_resumed: false,
-            })));
+            };
+            return Ok(if self.guard(&call)? {
+                Next::Resume(0)
+            } else {
+                Next::Syscall(call.into())
+            });
         }
         Ok(match libc::WSTOPSIG(status) {
             libc::SIGSTOP if self.children.shared_state.is_over_cpu_limit() => {

@@ -46,6 +46,30 @@ pub(super) struct Thread {
     pub placement: Placement,
     /// The timeout of a call that the thread repeats until it no longer blocks.
     pub retry_deadline: Option<Deadline>,
+    /// The ids that the thread seems to have, if Linux has others for it.
+    pub apparent_ids: Option<UserIds>,
+}
+
+/// The four user ids of a thread, or its four group ids.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Ids {
+    pub real: u32,
+    pub effective: u32,
+    pub saved: u32,
+    pub file_system: u32,
+}
+
+/// The user and the group of a thread.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct UserIds {
+    pub user: Ids,
+    pub group: Ids,
+}
+
+impl UserIds {
+    pub fn map(self, change: fn(Ids) -> Ids) -> UserIds {
+        UserIds { user: change(self.user), group: change(self.group) }
+    }
 }
 
 impl Thread {
@@ -64,6 +88,7 @@ impl Thread {
             polling: Polling::default(),
             placement: Placement::default(),
             retry_deadline: None,
+            apparent_ids: None,
         }
     }
 }

@@ -76,6 +76,6 @@ fn mapped_ranges(call: &Syscall) -> Vec<MappedRange> {
             bytes: offset + (start.max(from) - from)..offset + (end.min(to) - from),
         })
     };
-    let maps = std::fs::read(format!("/proc/{}/maps", call.tracee.0)).unwrap_or_default();
+    let maps = call.tracee.read_proc("maps");
     maps.split(|byte| *byte == b'\n').filter_map(range).collect()
 }

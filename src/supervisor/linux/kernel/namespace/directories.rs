@@ -22,6 +22,7 @@ use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::File;
 use crate::linux::kernel::thread::{Action, Syscall};
+use crate::linux::tracer_error::TracerResult;
 
 /// The offset of a directory that has been listed to its end. All file systems accept it.
 const END: i64 = i32::MAX as i64 - 1;
@@ -88,9 +89,11 @@ impl Kernel {
         // A directory of the host's `/tmp` may have been copied since it was opened.
         let listed = Some(self.namespace().readable(&shown)).filter(|_| real == shown);
         let listed = listed.filter(|listed| *listed != real && listed.is_dir()).unwrap_or(link);
-        let errno = |error: std::io::Error| Errno::try_from(error).unwrap_or(Errno::EIO);
-        let device = Identity::of(&listed.metadata().map_err(errno)?).0;
-        for entry in listed.read_dir().map_err(errno)?.flatten() {
+        let opened = listed.metadata().and_then(|metadata| Ok((metadata, listed.read_dir()?)));
+        let (metadata, listing) =
+            opened.of_tracer_if("listing a directory", |errno| errno != Errno::ENOENT)?;
+        let device = Identity::of(&metadata).0;
+        for entry in listing.flatten() {
             let file = Some(Identity(device, entry.ino())).filter(|_| !is_real_process);
             let kind = entry.file_type().map_or(libc::DT_UNKNOWN, kind_of);
             entries.insert(entry.file_name(), Entry { file, kind });

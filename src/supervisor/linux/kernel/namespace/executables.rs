@@ -11,6 +11,7 @@ use nix::unistd::{AccessFlags, access};
 use super::PATH_SIZE;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::Syscall;
+use crate::linux::tracer_error::{TracerResult, is_exhaustion};
 
 /// The length to which the path of an executable is padded with slashes. Linux copies that path to
 /// the new stack, whose addresses must not depend on where a mount is.
@@ -49,7 +50,8 @@ impl Kernel {
                 }
             }
             let bytes = Vec::from_iter(arguments.into_iter().flat_map(u64::to_le_bytes));
-            call.replace_argument(index + 1, self.lend(call, 1, &bytes)?);
+            let lent = self.lend(call, 1, &bytes).map_err(|_| nix::Error::E2BIG);
+            call.replace_argument(index + 1, lent.of_tracer("passing a script its arguments")?);
         }
         call.replace_argument(index, start);
         Ok(())
@@ -61,7 +63,8 @@ impl Kernel {
 fn interpreter_of(file: &Path) -> Vec<Vec<u8>> {
     let mut start = [0; 256];
     if file.is_file() && access(file, AccessFlags::X_OK).is_ok() {
-        let _ = std::fs::File::open(file).and_then(|mut file| file.read(&mut start));
+        let read = std::fs::File::open(file).and_then(|mut file| file.read(&mut start));
+        let _ = read.of_tracer_if("reading a script", is_exhaustion);
     }
     let line =
         start.strip_prefix(b"#!").and_then(|rest| rest.split(|it| b"\n\0".contains(it)).next());

@@ -18,13 +18,16 @@ use super::joined;
 use super::machine_files::{Content, MACHINE_FILES};
 use super::process_texts::PROCESS_FILES;
 use crate::identity::Identity;
+use crate::linux::credentials;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Id, Syscall};
+use crate::linux::tracer_error::TracerResult;
 use crate::output::Denied;
 
 /// The entries of a process's directory that are Linux's own, because they show nothing that
 /// differs between runs. The targets of the links are translated when they are read.
-const REAL_ENTRIES: [(&str, u8); 7] = [
+const REAL_ENTRIES: [(&str, u8); 8] = [
+    ("auxv", libc::DT_REG),
     ("cmdline", libc::DT_REG),
     ("cwd", libc::DT_LNK),
     ("environ", libc::DT_REG),
@@ -142,7 +145,8 @@ impl Kernel {
             }
         };
         let real = self.namespace().resolve(&resolved).ok_or(Errno::ENOENT)?;
-        self.write_node(&real, &node).map_err(|it| Errno::try_from(it).unwrap_or(Errno::EIO))?;
+        credentials::restore();
+        self.write_node(&real, &node).of_tracer("writing a file of the simulated /proc")?;
         Ok(real)
     }
 

@@ -217,7 +217,7 @@ fn sockets(kernel: &mut Kernel, selects: fn(&SocketRow) -> bool) -> String {
     let mut text = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   \
                     uid  timeout inode\n"
         .to_owned();
-    let user = nix::unistd::getuid();
+    let user = nix::unistd::geteuid();
     for (index, row) in kernel.socket_rows().into_iter().filter(selects).enumerate() {
         let (local, peer, inode) = (hex(row.local), hex(row.peer), kernel.inode_number(row.file));
         let _ = writeln!(

@@ -184,7 +184,7 @@ impl Kernel {
         let file = match named {
             (fd, 0) => {
                 self.protect_host_file(call)?;
-                PathBuf::from(format!("/proc/{}/fd/{}", call.tracee.0, fd as i32))
+                call.tracee.descriptor_path(fd as i32)
             }
             named => path(call, named)?,
         };

@@ -1,6 +1,8 @@
 //! The files of `/proc` that describe a process or a thread. Their formats are those of proc(5).
 
 use std::fmt::Write;
+use std::ops::Range;
+use std::path::Path;
 
 use nix::libc::CLOCK_PROCESS_CPUTIME_ID;
 
@@ -8,7 +10,8 @@ use super::machine_files::{CLOCK_TICK, MOUNTS, processor_list};
 use super::metadata::DEVICE;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::thread::Id;
+use crate::linux::kernel::thread::{Id, Thread};
+use crate::linux::mappings::{Region, regions};
 use crate::linux::sys::PAGE;
 use crate::linux::tracee::ProcFile;
 
@@ -108,22 +111,22 @@ fn status(kernel: &mut Kernel, thread: Id) -> String {
     text
 }
 
-/// The mappings of the process of `thread`, with virtual paths and inode numbers. The lines
-/// `details` follow each mapping.
+/// The mappings of the process of `thread`, with virtual paths and inode numbers, and without the
+/// address space that the tracer has reserved. The lines `details` follow each mapping.
 fn mappings(kernel: &mut Kernel, thread: Id, details: &str) -> String {
-    let line = |line: &str| {
-        let [range, access, offset, _, inode, name] = Vec::from_iter(line.splitn(6, ' '))[..]
-        else {
-            return None;
-        };
-        let path = std::path::Path::new(name.trim_start());
-        let file = Identity::at(path).filter(|_| path.is_absolute() && inode != "0");
+    let line = |Region { addresses: Range { start, end }, access, offset, name }| {
+        let path = Path::new(&name);
+        let file = Identity::at(path).filter(|_| path.is_absolute());
         let [major, minor] = if file.is_some() { DEVICE } else { [0; 2] };
         let number = file.map_or(0, |file| kernel.inode_number(file));
-        let start = format!("{range} {access} {offset} {major:02x}:{minor:02x} {number} ");
-        let shown = kernel.shown_path(path);
+        let fields = format!(
+            "{start:08x}-{end:08x} {access} {offset:08x} {major:02x}:{minor:02x} {number} "
+        );
         let width = if name.is_empty() { 0 } else { 73 };
-        Some(format!("{start:<width$}{}\n{details}", shown.display()))
+        format!("{fields:<width$}{}\n{details}", kernel.shown_path(path).display())
     };
-    real_text(kernel, thread, "maps").lines().filter_map(line).collect()
+    let Thread { tracee, process, .. } = kernel.threads[&thread];
+    let reserved = kernel.processes[&process].image.reserved;
+    let is_own = |it: &Region| it.addresses.end - it.addresses.start != reserved;
+    regions(tracee).into_iter().filter(is_own).map(line).collect()
 }

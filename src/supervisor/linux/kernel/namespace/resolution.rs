@@ -129,7 +129,7 @@ impl Kernel {
             shown = self.across_mount(call, shown, true)?;
             let real = self.place(call, &shown, Access::Read)?;
             let real = match real.strip_prefix("/proc/self") {
-                Ok(rest) => joined(format!("/proc/{}", call.tracee.0).as_ref(), rest),
+                Ok(rest) => call.tracee.proc_path(rest),
                 Err(_) => real,
             };
             let errno = |error: std::io::Error| Errno::try_from(error).unwrap_or(Errno::ENOENT);

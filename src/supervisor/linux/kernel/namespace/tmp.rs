@@ -24,6 +24,7 @@ use crate::linux::abi::Timespec;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::{Action, Syscall};
+use crate::linux::tracer_error::{TracerResult, is_exhaustion};
 use crate::namespace::{PrivateFiles, TMP};
 
 /// The absolute target of the symbolic `link`, without `..`. Further links in it are not followed.
@@ -71,11 +72,12 @@ impl PrivateFiles {
             return Some(if self.shows_host_entry(shown) { shown.into() } else { self.own(shown) });
         }
         let inner = Vec::from_iter(shown.ancestors().take_while(|path| *path != Path::new(TMP)));
-        // If a copy fails, so does the program's call.
-        let _ = inner.into_iter().rev().try_for_each(|path| self.copy_up(path));
+        let mut copied = inner.into_iter().rev().try_for_each(|path| self.copy_up(path));
         if access == Access::Remove {
-            let _ = self.copy_up_contents(shown);
+            copied = copied.and(self.copy_up_contents(shown));
         }
+        // If the host's file may not be read, the program's call fails too.
+        let _ = copied.of_tracer_if("copying a file of /tmp", is_exhaustion);
         Some(self.own(shown))
     }
 
@@ -83,7 +85,8 @@ impl PrivateFiles {
     pub(super) fn host_entries(&self, shown: &Path) -> Vec<OsString> {
         let is_shared =
             shown.starts_with(TMP) && shown != Path::new(TMP) && !self.is_mounted(shown);
-        let entries = is_shared.then(|| shown.read_dir()).into_iter().flatten().flatten().flatten();
+        let list = || shown.read_dir().of_tracer_if("listing a directory", is_exhaustion);
+        let entries = is_shared.then(list).into_iter().flatten().flatten().flatten();
         entries.filter(|it| self.shows_host_entry(&it.path())).map(|it| it.file_name()).collect()
     }
 

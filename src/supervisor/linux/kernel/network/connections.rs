@@ -12,7 +12,8 @@ use crate::linux::abi::SockaddrNl;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::open_descriptors;
 use crate::linux::kernel::thread::{Action, Event, Position, Syscall};
-use crate::linux::tracee::{ProcFile, Tracee};
+use crate::linux::tracee::{ProcFile, Tracee, checked};
+use crate::linux::tracer_error::TracerResult;
 use crate::network::{Error, Family};
 
 impl Kernel {
@@ -142,14 +143,22 @@ impl Kernel {
         let flags = ProcFile::read(call.tracee.0, &format!("fdinfo/{old}")).number("flags", 8);
         let flags = OFlag::from_bits_retain(flags.unwrap_or(0) as i32);
         let interests = interests_in(call.tracee, old, socket.file.status.st_ino);
-        let (new, file, far) = self.create_pair(call, flags.bits(), Position::BeforeCall)?;
+        let (new, file, far) = self
+            .create_pair(call, flags.bits(), Position::BeforeCall)
+            .of_tracer("reusing a socket")?;
         let on_exec = (flags & OFlag::O_CLOEXEC).bits() as u64;
-        call.execute_another(libc::SYS_dup3, &[new as u64, old.into(), on_exec])?;
-        call.execute_another(libc::SYS_close, &[new as u64])?;
+        let execute = |number, arguments: &[u64]| {
+            checked(call.execute_another(number, arguments)?).of_tracer("reusing a socket")
+        };
+        execute(libc::SYS_dup3, &[new as u64, old.into(), on_exec])?;
+        execute(libc::SYS_close, &[new as u64])?;
         for (epoll, event) in interests {
             let event = self.lend(call, 0, &event)?;
             let arguments = [epoll, libc::EPOLL_CTL_ADD as u64, old.into(), event];
-            call.execute_another(libc::SYS_epoll_ctl, &arguments)?;
+            // An epoll set may be open under several descriptors.
+            checked(call.execute_another(libc::SYS_epoll_ctl, &arguments)?)
+                .or_else(|errno| if errno == Errno::EEXIST { Ok(0) } else { Err(errno) })
+                .of_tracer("epoll_ctl")?;
         }
         for fd in [old, new.cast_unsigned()] {
             self.process(call.process)?.descriptors.forget(&(fd..=fd));

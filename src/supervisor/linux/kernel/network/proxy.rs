@@ -9,6 +9,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use nix::Result;
 use nix::sys::socket::{MsgFlags, Shutdown, getsockopt, recv, send, setsockopt, shutdown, sockopt};
 
+use crate::linux::tracer_error::TracerResult;
 use crate::network::Readiness;
 
 /// `SO_SNDBUF` of the proxy. Linux doubles it, and reports `POLLOUT` while under a quarter is used.
@@ -18,6 +19,8 @@ const FILLING: usize = 6000;
 /// The most unread bytes of the near end. Each arrival takes one, so that it is an edge for
 /// `EPOLLET`.
 const TOKENS_MAX: usize = 8;
+/// What the tracer's calls on a proxy are for, in the message about an error.
+const SHOWING: &str = "showing the readiness of a socket";
 
 /// The tracer's side of a pair of Unix sockets that shows the readiness of a virtual socket.
 pub(super) struct Proxy {
@@ -31,16 +34,18 @@ pub(super) struct Proxy {
 }
 
 fn put(socket: RawFd, count: usize) -> Result<()> {
-    send(socket, &[0; FILLING][..count], MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL).map(drop)
+    send(socket, &[0; FILLING][..count], MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL)
+        .map(drop)
+        .of_tracer(SHOWING)
 }
 
 fn take(socket: RawFd, count: usize) -> Result<()> {
-    recv(socket, &mut vec![0; count], MsgFlags::MSG_DONTWAIT).map(drop)
+    recv(socket, &mut vec![0; count], MsgFlags::MSG_DONTWAIT).map(drop).of_tracer(SHOWING)
 }
 
 impl Proxy {
     pub fn new(near: &OwnedFd, far: OwnedFd) -> Result<Self> {
-        setsockopt(near, sockopt::SndBuf, &SEND_BUFFER)?;
+        setsockopt(near, sockopt::SndBuf, &SEND_BUFFER).of_tracer(SHOWING)?;
         put(near.as_raw_fd(), 1)?;
         let shown = Readiness { is_writable: true, ..Readiness::default() };
         Ok(Self { far: Some(far), tokens: 0, shown })
@@ -79,10 +84,10 @@ impl Proxy {
             self.far = None;
             (shown.has_error, shown.is_hung_up, shown.is_read_shut) = (true, true, true);
         } else if wanted.is_hung_up && !shown.is_hung_up {
-            shutdown(far, Shutdown::Both)?;
+            shutdown(far, Shutdown::Both).of_tracer(SHOWING)?;
             (shown.is_hung_up, shown.is_read_shut) = (true, true);
         } else if wanted.is_read_shut && !shown.is_read_shut {
-            shutdown(far, Shutdown::Write)?;
+            shutdown(far, Shutdown::Write).of_tracer(SHOWING)?;
             shown.is_read_shut = true;
         }
         Ok(())
@@ -92,7 +97,7 @@ impl Proxy {
     /// `near` of the near end.
     pub fn lower(&mut self, near: &OwnedFd, wanted: Readiness) -> Result<()> {
         if !wanted.has_error && std::mem::take(&mut self.shown.has_error) {
-            getsockopt(near, sockopt::SocketError)?;
+            getsockopt(near, sockopt::SocketError).of_tracer(SHOWING)?;
         }
         if self.shown.is_hung_up {
             return Ok(());

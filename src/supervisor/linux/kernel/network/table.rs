@@ -19,7 +19,8 @@ use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::{File, open_descriptors};
 use crate::linux::kernel::thread::{Action, Event, Id, Position, Syscall, Wait};
-use crate::linux::tracee::checked;
+use crate::linux::tracee::{Tracee, checked};
+use crate::linux::tracer_error::TracerResult;
 use crate::network::{Error, Family, Interface, Readiness, SocketId, Stack};
 use crate::time::Time;
 
@@ -127,8 +128,8 @@ impl Sockets {
     /// of any earlier proxy.
     pub(super) fn attach(&mut self, handle: &Handle, far: OwnedFd) -> Result<()> {
         let hang_up = EpollEvent::new(EpollFlags::empty(), handle.id.0);
-        self.far_ends.add(&far, hang_up)?;
-        self.near_ends.add(&handle.file.fd, hang_up)?;
+        self.far_ends.add(&far, hang_up).of_tracer("epoll_ctl")?;
+        self.near_ends.add(&handle.file.fd, hang_up).of_tracer("epoll_ctl")?;
         let (file, proxy) = (handle.file.identity(), Proxy::new(&handle.file.fd, far)?);
         if let Some(earlier) = self.entries.insert(handle.id, Entry { file, proxy, place: None }) {
             self.by_inode.remove(&earlier.file.1);
@@ -173,7 +174,7 @@ impl Sockets {
 
     fn hung_up(&self, ends: &Epoll) -> Result<BTreeSet<SocketId>> {
         let mut events = vec![EpollEvent::empty(); 2 * self.entries.len() + 1];
-        let count = ends.wait(&mut events, EpollTimeout::ZERO)?;
+        let count = ends.wait(&mut events, EpollTimeout::ZERO).of_tracer("epoll_wait")?;
         Ok(events[..count].iter().map(|event| SocketId(event.data())).collect())
     }
 
@@ -230,7 +231,7 @@ impl Kernel {
             return Ok(());
         };
         let is_there = |(process, fd): &(Id, i32)| {
-            let link = self.processes.get(process).map(|it| format!("/proc/{}/fd/{fd}", it.real));
+            let link = self.processes.get(process).map(|it| Tracee(it.real).descriptor_path(*fd));
             link.and_then(|link| std::fs::metadata(link).ok())
                 .is_some_and(|it| Identity::of(&it) == near)
         };

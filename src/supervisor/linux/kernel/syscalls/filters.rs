@@ -23,7 +23,7 @@ pub(super) enum Filter {
 
 /// A condition on the low 32 bits of a system call's argument, which has the index `argument`.
 #[derive(Clone, Copy)]
-pub(super) enum Condition {
+pub(in crate::linux::kernel) enum Condition {
     /// The argument's bits in `mask` equal `value`.
     Masked {
         argument: u8,
@@ -35,7 +35,7 @@ pub(super) enum Condition {
     },
 }
 
-const fn is(argument: u8, value: i32) -> Condition {
+pub(in crate::linux::kernel) const fn is(argument: u8, value: i32) -> Condition {
     Condition::Masked { argument, mask: !0, value }
 }
 

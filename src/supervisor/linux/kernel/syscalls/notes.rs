@@ -162,9 +162,9 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "The buffers have the host's sizes. Linux makes pipes smaller once a user has very \
              many."),
         (Note::OwnSettings,
-            "The call changes only its own process, but can undo the supervision: it may restore \
-             the real `rdtsc` or random addresses, or add a stricter filter. Ignoring `SIGCHLD` \
-             reaps no child."),
+            "The call changes only its own process. It can restore neither the real `rdtsc` nor \
+             random addresses, and a process only seems to become undumpable. A stricter filter \
+             hides calls from the supervisor. Ignoring `SIGCHLD` reaps no child."),
         (Note::UntrackedOpening,
             "Waiting for a named pipe makes the test *incomplete*. A disk that can lose power \
              refuses an `openat2` that creates or truncates."),

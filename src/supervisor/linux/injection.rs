@@ -1,0 +1,153 @@
+//! System calls that the tracer makes in the name of a stopped thread.
+//!
+//! [`inject`] is for a process that has just called `exec`. [`with_thread`] works at any later
+//! stop, and leaves no trace that the program or the scheduler could see.
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::libc::{self, user_regs_struct};
+use nix::sys::ptrace;
+use zerocopy::{Immutable, IntoBytes};
+
+use super::sys::{self, INJECTION_BUFFER, INJECTION_OFFSET, PAGE};
+use super::tracee::{ProcFile, Tracee, checked, with_arguments};
+use super::tracer_error::{TracerError, TracerResult};
+
+const SYSCALL_INSTRUCTION: i64 = 0x050f;
+const CODE_SEGMENT_64_BITS: u64 = 0x33;
+/// The `si_code` of a seccomp stop, which is also its wait status without the lowest byte.
+const SECCOMP_STOP: i32 = libc::SIGTRAP | libc::PTRACE_EVENT_SECCOMP << 8;
+/// The number that makes Linux skip a system call.
+const NO_CALL: u64 = u64::MAX;
+
+/// Makes the system call `number` in a process that has not yet run its first instruction.
+pub(super) fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> Result<u64> {
+    let saved = ptrace::getregs(tracee.0)?;
+    if saved.cs != CODE_SEGMENT_64_BITS {
+        let remedy = "The supervisor runs only 64-bit programs";
+        return Err(TracerError::record("loading the program", Errno::ENOEXEC, Some(remedy)));
+    }
+    let entry = saved.rip as ptrace::AddressType;
+    let code = ptrace::read(tracee.0, entry).of_tracer("ptrace(PTRACE_PEEKDATA)")?;
+    ptrace::write(tracee.0, entry, SYSCALL_INSTRUCTION).of_tracer("ptrace(PTRACE_POKEDATA)")?;
+    let registers = user_regs_struct { rax: number as u64, ..with_arguments(saved, arguments) };
+    ptrace::setregs(tracee.0, registers)?;
+    tracee.run_to_call_boundary()?;
+    let result = tracee.run_to_call_boundary()?;
+    ptrace::write(tracee.0, entry, code)?;
+    ptrace::setregs(tracee.0, saved)?;
+    checked(result).map(i64::cast_unsigned)
+}
+
+/// The address of `size` unused bytes on the stack of `tracee`. A new process has 128 kB of stack,
+/// and the longest seccomp program has 32 kB.
+pub(super) fn scratch(tracee: Tracee, size: usize) -> Result<u64> {
+    // Runs depend on what is left on the stack, so the usual address must stay as it is.
+    Ok(ptrace::getregs(tracee.0)?.rsp - size.next_multiple_of(4 * PAGE) as u64)
+}
+
+/// Calls `work` with the address of a page of [`scratch`] memory, and then restores that page.
+pub(super) fn with_scratch<T>(tracee: Tracee, work: impl FnOnce(u64) -> Result<T>) -> Result<T> {
+    let address = scratch(tracee, PAGE)?;
+    let earlier = tracee.read(address, PAGE)?;
+    let result = work(address)?;
+    tracee.write(address, &earlier).map(|()| result)
+}
+
+/// A thread that runs the loop for injected calls in `vdso.s`.
+///
+/// The loop makes a call that is always trapped. At each such stop the tracer takes the result of
+/// the last call, and puts the next one in its place. So an injected call costs one stop.
+pub(super) struct Injector {
+    pub tracee: Tracee,
+    /// The registers with which the thread enters the loop.
+    registers: user_regs_struct,
+    /// The addresses of the unused part of the buffer for arguments.
+    buffer: std::ops::Range<u64>,
+}
+
+impl Injector {
+    fn set_call(&self, number: u64, arguments: &[u64]) -> Result<()> {
+        let registers = with_arguments(self.registers, arguments);
+        ptrace::setregs(self.tracee.0, user_regs_struct { orig_rax: number, ..registers })
+    }
+
+    fn run_to_trap(&self) -> Result<()> {
+        loop {
+            sys::resume(self.tracee.0, 0)?;
+            match sys::wait_for(self.tracee.0) {
+                Ok(status) if status >> 8 == SECCOMP_STOP => return Ok(()),
+                // The watchdog has sent this signal just before the last stop.
+                Ok(status) if libc::WIFSTOPPED(status) && status >> 8 == libc::SIGSTOP => {}
+                _ => {
+                    let remedy = "If the program has a seccomp filter of its own, turn that off, \
+                                  or start the container with `--cap-add SYS_PTRACE`";
+                    let operation = "a system call that the supervisor makes in the program";
+                    return Err(TracerError::record(operation, Errno::EPERM, Some(remedy)));
+                }
+            }
+        }
+    }
+
+    /// Makes the system call `number`, which must not block.
+    pub fn call(&self, number: i64, arguments: &[u64]) -> Result<u64> {
+        self.set_call(number as u64, arguments)?;
+        self.run_to_trap()?;
+        checked(ptrace::getregs(self.tracee.0)?.rbx.cast_signed()).map(i64::cast_unsigned)
+    }
+
+    /// Copies `value` to the thread's memory, for an argument, and returns its address.
+    pub fn push<T: IntoBytes + Immutable + ?Sized>(&mut self, value: &T) -> Result<u64> {
+        let address = self.buffer.start;
+        self.buffer.start += size_of_val(value).next_multiple_of(8) as u64;
+        assert!(self.buffer.start <= self.buffer.end, "the arguments exceed their buffer");
+        self.tracee.write_value(address, value).map(|()| address)
+    }
+}
+
+/// The signals that `tracee` blocks, if its last call may have replaced its mask for a wait. Such a
+/// mask holds until the signal that has ended the wait is delivered.
+fn mask_of_wait(tracee: Tracee, registers: &user_regs_struct) -> Option<u64> {
+    use libc::{SYS_epoll_pwait, SYS_epoll_pwait2, SYS_ppoll, SYS_pselect6, SYS_rt_sigsuspend};
+    let waits = [SYS_epoll_pwait, SYS_epoll_pwait2, SYS_ppoll, SYS_pselect6, SYS_rt_sigsuspend];
+    let is_wait = waits.contains(&registers.orig_rax.cast_signed());
+    is_wait.then(|| ProcFile::read(tracee.0, "status").number("SigBlk", 16))?
+}
+
+/// Lets `work` make system calls in the stopped thread `tracee`, whose process has the shared
+/// memory at the address `shared`. Afterwards the thread has its registers and its signal mask
+/// again, and is at the entry into its own call if it was before.
+pub(super) fn with_thread<T>(
+    tracee: Tracee,
+    shared: u64,
+    work: impl FnOnce(&mut Injector) -> Result<T>,
+) -> Result<T> {
+    let saved = ptrace::getregs(tracee.0)?;
+    let is_at_entry = ptrace::getsiginfo(tracee.0)?.si_code == SECCOMP_STOP;
+    let mask_of_wait = if is_at_entry { None } else { mask_of_wait(tracee, &saved) };
+    let mask = sys::swap_signal_mask(tracee.0, u64::MAX)?;
+    let mut injector = Injector {
+        tracee,
+        registers: user_regs_struct { rip: shared + INJECTION_OFFSET as u64, ..saved },
+        buffer: shared + INJECTION_BUFFER.start..shared + INJECTION_BUFFER.end,
+    };
+    if !is_at_entry {
+        injector.set_call(NO_CALL, &[])?;
+        injector.run_to_trap()?;
+    }
+    let result = work(&mut injector);
+    sys::swap_signal_mask(tracee.0, mask)?;
+    if !is_at_entry {
+        match mask_of_wait {
+            // The pending signal ends this wait too, which leaves the same two masks.
+            Some(mask) => {
+                let (timeout, mask) = (injector.push(&[0_u64; 2])?, injector.push(&mask)?);
+                injector.set_call(libc::SYS_ppoll as u64, &[0, 0, timeout, mask, 8])?;
+            }
+            None => injector.set_call(libc::SYS_getpid as u64, &[])?,
+        }
+        tracee.run_to_call_boundary()?;
+    }
+    ptrace::setregs(tracee.0, saved)?;
+    result
+}

@@ -1,0 +1,114 @@
+//! Finds a recorded preemption point in a running program.
+//!
+//! A trace may come from another machine, on which libraries had other addresses or versions, or
+//! from another build of the program. So the recorded address is only the first guess. The second
+//! is the same offset in a mapped file, and the last is the function with the same name.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
+use iced_x86::{Decoder, DecoderOptions, Register};
+
+use super::instruction::{Flow, Instruction};
+use super::mappings::{Region, regions};
+use super::symbols::Symbols;
+use super::tracee::Tracee;
+use crate::{Site, SiteKind};
+
+/// An instruction in a process, with the eight bytes that must be at its address.
+#[derive(Clone, Copy)]
+pub(super) struct Location {
+    pub address: u64,
+    pub code: u64,
+}
+
+/// The name of a file without its version or hash: `libc` for `libc.so.6` and for `libc-2.31.so`.
+fn stem(path: &str) -> Option<&str> {
+    path.rsplit('/').next()?.split(['-', '.']).next()
+}
+
+/// Reads `length` bytes at `offset` in the file of `region`, if the region maps that offset.
+/// Returns their address too.
+fn read_code(region: &Region, offset: u64, length: u64) -> Option<(u64, Vec<u8>)> {
+    let address = region.addresses.start.checked_add(offset.checked_sub(region.offset)?)?;
+    let room = region.addresses.end.checked_sub(address)?;
+    let mut bytes = vec![0; length.min(room) as usize];
+    File::open(&region.name).ok()?.read_exact_at(&mut bytes, offset).ok()?;
+    Some((address, bytes))
+}
+
+fn at_same_offset(site: &Site, region: &Region) -> Option<Location> {
+    let offset = Symbols::of(region.name.as_ref()).offset(site.offset)?;
+    let (address, bytes) = read_code(region, offset, 8)?;
+    (bytes == site.code.to_le_bytes()).then_some(Location { address, code: site.code })
+}
+
+/// The preemption points of this `kind` in the function with `size` bytes that begins `code`, which
+/// is at the address `start`.
+fn points_in(start: u64, code: &[u8], size: u64, kind: SiteKind) -> Vec<Location> {
+    let (mut points, mut previous) = (Vec::new(), None);
+    for decoded in Decoder::new(64, code, DecoderOptions::NONE) {
+        let (address, rest) = (start + decoded.ip(), &code[decoded.ip() as usize..]);
+        let Some(bytes) = rest.first_chunk().filter(|_| decoded.ip() < size) else { break };
+        let instruction = Instruction::decode(address, rest);
+        let is_shared_store = instruction.is_store() && decoded.memory_base() != Register::RSP;
+        previous = kind_of(&instruction, is_shared_store, previous);
+        if previous == Some(kind) {
+            points.push(Location { address, code: u64::from_le_bytes(*bytes) });
+        }
+    }
+    points
+}
+
+/// The kind of preemption point that `instruction` is, if the one before it is of the kind
+/// `previous`.
+pub(super) fn kind_of(
+    instruction: &Instruction,
+    is_shared_store: bool,
+    previous: Option<SiteKind>,
+) -> Option<SiteKind> {
+    match (instruction.flow(), previous) {
+        (Flow::SystemCall { .. }, _) => Some(SiteKind::SystemCall),
+        (Flow::Unsteppable { .. }, _) => None,
+        _ if instruction.is_atomic() => Some(SiteKind::Atomic),
+        _ if is_shared_store => Some(SiteKind::Store),
+        (_, Some(SiteKind::Store)) => Some(SiteKind::AfterStore),
+        (_, Some(SiteKind::Atomic)) => Some(SiteKind::AfterAtomic),
+        (_, Some(SiteKind::SystemCall)) => Some(SiteKind::AfterSystemCall),
+        _ => None,
+    }
+}
+
+/// The points of the kind of `site` in the functions with its name: those with its bytes, or else
+/// those with its opcode, or else all. Which of several a thread will execute is not known.
+fn in_same_function(site: &Site, region: &Region) -> Vec<Location> {
+    let (symbols, mut points) = (Symbols::of(region.name.as_ref()), Vec::new());
+    for function in site.function.iter().flat_map(|name| symbols.functions_named(name)) {
+        let (offset, size) = (symbols.offset(function.start), function.end - function.start);
+        if let Some((start, code)) = offset.and_then(|it| read_code(region, it, size + 8)) {
+            points.extend(points_in(start, &code, size, site.kind));
+        }
+    }
+    let opcode = |code: u64| {
+        // An instruction may have more than eight bytes.
+        Decoder::new(64, &u128::from(code).to_le_bytes(), DecoderOptions::NONE).decode().mnemonic()
+    };
+    let likeness = |it: &Location| (it.code == site.code, opcode(it.code) == opcode(site.code));
+    let best = points.iter().map(likeness).max();
+    points.retain(|point| Some(likeness(point)) == best);
+    points
+}
+
+/// The instructions in `processes` that stand for `site`, which is not at its recorded address.
+pub(super) fn find(site: &Site, processes: impl Iterator<Item = Tracee>) -> Vec<Location> {
+    let mut files = Vec::from_iter(processes.flat_map(regions).filter(Region::is_code_of_file));
+    let has_name = |region: &Region| stem(&region.name) == stem(&site.file);
+    if files.iter().any(has_name) {
+        files.retain(has_name);
+    }
+    let unchanged = Vec::from_iter(files.iter().filter_map(|file| at_same_offset(site, file)));
+    if !unchanged.is_empty() {
+        return unchanged;
+    }
+    files.iter().flat_map(|file| in_same_function(site, file)).collect()
+}
