@@ -35,6 +35,11 @@ pub fn with_tracer<T: Send>(work: impl FnOnce(&Tracer) -> T + Send) -> io::Resul
     })
 }
 
+/// Whether the host refuses to turn address randomisation off, as a container does by default.
+pub fn has_random_addresses() -> bool {
+    platform::has_random_addresses()
+}
+
 /// Whether `name`, such as `SIGTERM`, is a signal that can be sent to a program.
 pub fn is_signal(name: &str) -> bool {
     platform::is_signal(name)

@@ -78,3 +78,7 @@ impl Coverage {
 pub(crate) fn is_signal(_name: &str) -> bool {
     true
 }
+
+pub(crate) fn has_random_addresses() -> bool {
+    false
+}

@@ -13,7 +13,7 @@ use nix::sys::socket::{
 use nix::{Result, libc};
 use zerocopy::{FromZeros, IntoBytes};
 
-use super::abi::{Cmsghdr, Msghdr, Rlimit};
+use super::abi::{Cmsghdr, Msghdr};
 use super::injection::{Injector, inject, with_scratch};
 use super::sys;
 use super::tracee::Tracee;
@@ -31,22 +31,6 @@ pub(super) struct Channel {
     socket: OwnedFd,
     /// The bytes of the socket's `sockaddr_un`.
     address: Vec<u8>,
-}
-
-/// Creates a socket in the thread of `injector`, even if the program is at its soft limit on open
-/// files.
-fn create_socket(injector: &mut Injector) -> Result<u64> {
-    match injector.call(libc::SYS_socket, &DATAGRAM_SOCKET) {
-        Err(Errno::EMFILE) => {}
-        result => return result,
-    }
-    let (resource, own) = (libc::RLIMIT_NOFILE as u64, injector.push(&Rlimit::new_zeroed())?);
-    injector.call(libc::SYS_prlimit64, &[0, resource, 0, own])?;
-    let Rlimit { max, .. } = injector.tracee.read_value(own)?;
-    let raised = injector.push(&Rlimit { cur: max, max })?;
-    injector.call(libc::SYS_prlimit64, &[0, resource, raised, 0])?;
-    let socket = injector.call(libc::SYS_socket, &DATAGRAM_SOCKET);
-    injector.call(libc::SYS_prlimit64, &[0, resource, own, 0]).and(socket)
 }
 
 impl Channel {
@@ -73,7 +57,8 @@ impl Channel {
             ..Msghdr::new_zeroed()
         };
         let header = injector.push(&header)?;
-        let socket = create_socket(injector).map_err(|errno| {
+        let socket = injector.call_with_spare_descriptor(libc::SYS_socket, &DATAGRAM_SOCKET);
+        let socket = socket.map_err(|errno| {
             let remedy = "Permit `pidfd_getfd`: start the container with `--cap-add SYS_PTRACE`";
             TracerError::record("creating a socket in the program", errno, Some(remedy))
         })?;

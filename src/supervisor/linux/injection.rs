@@ -9,6 +9,7 @@ use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use zerocopy::{Immutable, IntoBytes};
 
+use super::abi::Rlimit;
 use super::sys::{self, INJECTION_BUFFER, INJECTION_OFFSET, PAGE};
 use super::tracee::{ProcFile, Tracee, checked, with_arguments};
 use super::tracer_error::{TracerError, TracerResult};
@@ -94,6 +95,24 @@ impl Injector {
         self.set_call(number as u64, arguments)?;
         self.run_to_trap()?;
         checked(ptrace::getregs(self.tracee.0)?.rbx.cast_signed()).map(i64::cast_unsigned)
+    }
+
+    /// Makes a system call that needs one descriptor for the tracer. That descriptor does not count
+    /// towards the program's soft limit on open files.
+    pub fn call_with_spare_descriptor(&mut self, number: i64, arguments: &[u64]) -> Result<u64> {
+        match self.call(number, arguments) {
+            Err(Errno::EMFILE) => {}
+            result => return result,
+        }
+        let (resource, own) = (libc::RLIMIT_NOFILE as u64, self.push(&Rlimit { cur: 0, max: 0 })?);
+        self.call(libc::SYS_prlimit64, &[0, resource, 0, own])?;
+        let Rlimit { cur, max } = self.tracee.read_value(own)?;
+        let is_free = |fd: &u64| self.tracee.descriptor_path(*fd as i32).read_link().is_err();
+        let spare = (cur..max).find(is_free).ok_or(Errno::EMFILE)?;
+        let raised = self.push(&Rlimit { cur: spare + 1, max })?;
+        self.call(libc::SYS_prlimit64, &[0, resource, raised, 0])?;
+        let result = self.call(number, arguments);
+        self.call(libc::SYS_prlimit64, &[0, resource, own, 0]).and(result)
     }
 
     /// Copies `value` to the thread's memory, for an argument, and returns its address.

@@ -30,6 +30,9 @@ use super::tracer_error::{TracerError, TracerResult};
 
 /// The size of the inaccessible mapping. Linux randomises by at most 16 TiB and 16 GiB.
 const RESERVED: u64 = 20 << 40;
+/// The size for a program with a sanitizer, which expects its libraries in the highest 1.5 TiB. It
+/// suffices if `vm.mmap_rnd_bits` is 28, which such a program needs in a container anyway.
+const RESERVED_WITH_SANITIZER: u64 = 9 << 37;
 
 const PAGE: u64 = super::sys::PAGE as u64;
 /// The end of the address space, and of the stack.
@@ -43,7 +46,7 @@ const WORK_PAGE: u64 = 0x3000_0000_0000;
 /// A free address for a mapping whose destination overlaps it.
 const DETOUR: u64 = WORK_PAGE + (1 << 30);
 
-const REMEDY: &str = "The supervisor needs this call only where `personality` is refused. Start \
+const REMEDY: &str = "The supervisor needs this only where `personality` is refused. Start \
                       the container with `--security-opt seccomp=unconfined`";
 
 /// Addresses that move together, and the new address of the first.
@@ -73,8 +76,8 @@ struct Layout {
     /// The rest of the stack's contents. A gap of random size separates it from `strings`.
     table: Move,
     heap: u64,
-    /// The address of the inaccessible mapping.
-    reserved: u64,
+    /// The addresses of the inaccessible mapping.
+    reserved: Range<u64>,
 }
 
 fn is_randomised(tracee: Tracee) -> bool {
@@ -108,19 +111,38 @@ fn usual_mmap_base(tracee: Tracee) -> Result<u64> {
     Ok((TOP - gap.clamp(128 << 20, TOP / 6 * 5)).next_multiple_of(PAGE))
 }
 
-/// The addresses of the executable whose entry point is at `entry`, and its alignment if it is
-/// position-independent.
-fn executable(tracee: Tracee, entry: u64) -> Result<(Range<u64>, Option<u64>)> {
-    let file = File::open(tracee.proc_path("exe")).of_tracer("reading the executable")?;
-    let headers = ElfStream::<LittleEndian, _>::open_stream(file).map_err(|_| Errno::ENOEXEC)?;
-    let segments = headers.segments().iter().filter(|segment| segment.p_type == PT_LOAD);
-    let start = segments.clone().map(|it| it.p_vaddr).min().ok_or(Errno::ENOEXEC)?;
-    let end = segments.clone().map(|it| it.p_vaddr + it.p_memsz).fold(start, u64::max);
-    let alignment = segments.map(|segment| segment.p_align).fold(PAGE, u64::max);
-    let [start, end] =
-        [start, end].map(|it| it.wrapping_add(entry.wrapping_sub(headers.ehdr.e_entry)));
-    let addresses = start / PAGE * PAGE..end.next_multiple_of(PAGE);
-    Ok((addresses, (headers.ehdr.e_type == ET_DYN).then_some(alignment)))
+/// What the layout needs to know about the executable of a process.
+struct Executable {
+    addresses: Range<u64>,
+    /// The alignment of a position-independent executable; `None` for any other.
+    alignment: Option<u64>,
+    /// Whether the program was built with ThreadSanitizer or MemorySanitizer.
+    has_sanitizer: bool,
+}
+
+impl Executable {
+    /// The executable of `tracee`, whose entry point is at the address `entry`.
+    fn of(tracee: Tracee, entry: u64) -> Result<Executable> {
+        let file = File::open(tracee.proc_path("exe")).of_tracer("reading the executable")?;
+        let mut file =
+            ElfStream::<LittleEndian, _>::open_stream(file).map_err(|_| Errno::ENOEXEC)?;
+        let symbols = file.dynamic_symbol_table().ok().flatten();
+        let has_sanitizer = symbols.is_some_and(|(table, names)| {
+            let mut names = table.iter().flat_map(|symbol| names.get_raw(symbol.st_name as usize));
+            names.any(|name| matches!(name, b"__tsan_init" | b"__msan_init"))
+        });
+        let segments = file.segments().iter().filter(|segment| segment.p_type == PT_LOAD);
+        let start = segments.clone().map(|it| it.p_vaddr).min().ok_or(Errno::ENOEXEC)?;
+        let end = segments.clone().map(|it| it.p_vaddr + it.p_memsz).fold(start, u64::max);
+        let alignment = segments.map(|segment| segment.p_align).fold(PAGE, u64::max);
+        let bias = entry.wrapping_sub(file.ehdr.e_entry);
+        let [start, end] = [start, end].map(|address| address.wrapping_add(bias));
+        Ok(Executable {
+            addresses: start / PAGE * PAGE..end.next_multiple_of(PAGE),
+            alignment: (file.ehdr.e_type == ET_DYN).then_some(alignment),
+            has_sanitizer,
+        })
+    }
 }
 
 /// The smallest range of addresses that has all `regions` which `selects` accepts.
@@ -138,12 +160,17 @@ impl Layout {
         stack: &InitialStack,
         strings: Range<u64>,
     ) -> Result<Layout> {
-        let reserved = usual_mmap_base(tracee)? - RESERVED;
-        let (from, alignment) = executable(tracee, stack.get(libc::AT_ENTRY))?;
+        let Executable { addresses: from, alignment, has_sanitizer } =
+            Executable::of(tracee, stack.get(libc::AT_ENTRY))?;
+        let base = usual_mmap_base(tracee)?;
+        let reserved = base - if has_sanitizer { RESERVED_WITH_SANITIZER } else { RESERVED }..base;
         let linker =
             span(regions, &|it| !it.name.starts_with('[') && !from.contains(&it.addresses.start));
         let vdso = span(regions, &|it| it.name == "[vdso]" || it.name.starts_with("[vvar"));
-        let (mut lowest, mut heap) = (reserved, None);
+        if linker.as_ref().is_some_and(|linker| linker.start < reserved.start) {
+            return Err(Errno::ENOMEM);
+        }
+        let (mut lowest, mut heap) = (reserved.start, None);
         let executable = match alignment {
             None => Move { to: from.start, from },
             Some(alignment) if linker.is_some() => {
@@ -151,7 +178,7 @@ impl Layout {
             }
             // Linux maps a static position-independent executable like a dynamic linker.
             Some(alignment) => {
-                let executable = Move::below(reserved, from, alignment);
+                let executable = Move::below(lowest, from, alignment);
                 (lowest, heap) = (executable.to, Some(EXECUTABLE_BASE.next_multiple_of(PAGE)));
                 executable
             }
@@ -211,7 +238,7 @@ fn map(tracee: Tracee, Range { start, end }: Range<u64>, access: i32, flags: i32
     inject(tracee, libc::SYS_mmap, &[start, end - start, access as u64, flags as u64, u64::MAX, 0])
 }
 
-fn relocate(tracee: Tracee) -> Result<()> {
+fn relocate(tracee: Tracee) -> Result<u64> {
     let (regions, registers) = (regions(tracee), ptrace::getregs(tracee.0)?);
     let any_access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
     map(tracee, WORK_PAGE..WORK_PAGE + PAGE, any_access, 0).of_tracer("mmap")?;
@@ -228,7 +255,7 @@ fn relocate(tracee: Tracee) -> Result<()> {
     layout.move_stack(tracee, stack)?;
     table.relocate(|address| layout.moved(address));
     table.write(tracee)?;
-    map(tracee, layout.reserved..layout.reserved + RESERVED, libc::PROT_NONE, libc::MAP_NORESERVE)
+    map(tracee, layout.reserved.clone(), libc::PROT_NONE, libc::MAP_NORESERVE)
         .of_tracer("an mmap of 20 TiB of address space, which `ulimit -v` must allow,")?;
 
     let new = PrctlMmMap {
@@ -247,7 +274,8 @@ fn relocate(tracee: Tracee) -> Result<()> {
 
     let (rip, rsp) = (layout.moved(registers.rip), table.address);
     ptrace::setregs(tracee.0, user_regs_struct { rip, rsp, ..registers })?;
-    inject(tracee, libc::SYS_munmap, &[WORK_PAGE, PAGE]).map(drop)
+    inject(tracee, libc::SYS_munmap, &[WORK_PAGE, PAGE])?;
+    Ok(layout.reserved.end - layout.reserved.start)
 }
 
 /// Gives fixed addresses to a process that has not yet run its first instruction. Returns the
@@ -257,5 +285,5 @@ pub(super) fn derandomise(tracee: Tracee) -> Result<u64> {
         return Ok(0);
     }
     let result = relocate(tracee).of_tracer("moving the program to fixed addresses");
-    result.map(|()| RESERVED).inspect_err(|_| TracerError::advise(REMEDY))
+    result.inspect_err(|_| TracerError::advise(REMEDY))
 }

@@ -31,7 +31,7 @@ pub(super) fn take_over(tracee: Tracee) -> nix::Result<u64> {
     let stack = ptrace::getregs(tracee.0)?.rsp;
     // Linux hides the memory of a process whose user may not read its executable.
     if ptrace::read(tracee.0, stack as ptrace::AddressType) == Err(Errno::EIO) {
-        let remedy = "Make the executable readable for the user who runs it";
+        let remedy = "Make the executable readable for its user, or give seedbed `CAP_SYS_PTRACE`";
         return Err(TracerError::record("reading a new process", Errno::EACCES, Some(remedy)));
     }
     tracee.read(stack, 1)?;

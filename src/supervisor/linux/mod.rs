@@ -39,6 +39,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 
@@ -96,6 +97,12 @@ pub(crate) struct Supervisor {
     clock_offset: Time,
     /// The CPU time that the next step may take.
     cpu_max: Duration,
+}
+
+pub(crate) fn has_random_addresses() -> bool {
+    // The personality belongs to the thread.
+    let probe = std::thread::spawn(|| personality::set(Persona::ADDR_NO_RANDOMIZE).is_err());
+    probe.join().unwrap_or(false)
 }
 
 /// Whether `name`, such as `SIGTERM`, is a signal.

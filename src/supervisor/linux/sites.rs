@@ -103,10 +103,18 @@ fn in_same_function(site: &Site, region: &Region) -> Vec<Location> {
 pub(super) fn find(site: &Site, processes: impl Iterator<Item = Tracee>) -> Vec<Location> {
     let mut files = Vec::from_iter(processes.flat_map(regions).filter(Region::is_code_of_file));
     let has_name = |region: &Region| stem(&region.name) == stem(&site.file);
+    let is_library = |path: &str| path.ends_with(".so") || path.contains(".so.");
     if files.iter().any(has_name) {
         files.retain(has_name);
     }
-    let unchanged = Vec::from_iter(files.iter().filter_map(|file| at_same_offset(site, file)));
+    files.retain(|file| is_library(&file.name) == is_library(&site.file));
+    let mut unchanged = Vec::from_iter(files.iter().filter_map(|file| at_same_offset(site, file)));
+    // Several executables of a program may map one library. A container changes only the high bits
+    // of its addresses, so the low bits still tell in which of them the point was recorded.
+    let has_low_bits = |location: &Location| location.address as u32 == site.address as u32;
+    if unchanged.iter().any(has_low_bits) {
+        unchanged.retain(has_low_bits);
+    }
     if !unchanged.is_empty() {
         return unchanged;
     }

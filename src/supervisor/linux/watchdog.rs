@@ -311,7 +311,7 @@ impl Watchdog {
             Some(Failure::CpuLimit(_)) if has_spins => Some(Failure::Spinning(step.cpu_max)),
             // A thread that has written a request may spin until another one reads the response.
             Some(Failure::CpuLimit(_)) => self.cpu_failure(&step, !output.stdout.is_empty()),
-            Some(limit) if limit.is_resource_limit() => Some(limit),
+            Some(limit) if limit.is_resource_limit() || limit.is_supervisor_limit() => Some(limit),
             other => self.cpu_failure(&step, true).or(other).or_else(|| self.sample_memory(&step)),
         }
     }

@@ -8,6 +8,7 @@ use std::thread;
 use std::time::Instant;
 
 use nix::errno::Errno;
+use nix::libc;
 use nix::sys::prctl;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::{Gid, Uid, getresgid, getresuid, getuid, setegid, seteuid, setgid, setuid};
@@ -16,6 +17,7 @@ use seedbed_supervisor::{Failure, Launch, Process, Rules, availability};
 use syscalls::Sysno;
 
 use crate::common::{check, guest, lines, run, shell, under_all_rules};
+use crate::machines::with_machines;
 use crate::profile::{Engine, confine, refuse};
 
 const ENGINES: [Engine; 2] = [Engine::Docker, Engine::Podman];
@@ -106,9 +108,32 @@ fn a_program_may_use_up_its_descriptors() {
         let mut files = Vec::from_iter((0..).map_while(|_| File::open("/dev/zero").ok()));
         assert_eq!(files.len(), 7);
         files[6].read_exact(&mut [0]).unwrap();
+        let bind = || std::net::UdpSocket::bind("0.0.0.0:0").map_err(|it| it.raw_os_error());
+        assert_eq!(bind().unwrap_err(), Some(libc::EMFILE));
+        files.pop();
+        bind().unwrap();
         assert_eq!(getrlimit(Resource::RLIMIT_NOFILE), Ok((10, hard)));
     });
-    inside(Engine::Docker, || run(&launch));
+    inside(Engine::Docker, || with_machines(&launch, 1, |network| network.finish(0)));
+}
+
+#[test]
+#[allow(unsafe_code)]
+fn old_calls_on_memory_have_the_same_results_as_outside() {
+    let launch = guest(|| {
+        let flags = libc::MAP_32BIT | libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
+        for _ in 0..2 {
+            // SAFETY: a mapping at an address that the kernel chooses overlaps nothing.
+            println!("{:?}", unsafe { libc::mmap(std::ptr::null_mut(), 5000, 0, flags, -1, 0) });
+        }
+        let mut limit = [1_u64 << 32; 2];
+        for number in [libc::SYS_setrlimit, libc::SYS_getrlimit] {
+            // SAFETY: `limit` has the size of an `rlimit`.
+            assert_eq!(unsafe { libc::syscall(number, libc::RLIMIT_AS, &raw mut limit) }, 0);
+        }
+        println!("{limit:?} {}", std::hint::black_box(vec![0_u8; 1 << 28]).len());
+    });
+    assert_eq!(inside(Engine::Docker, || lines(&launch)), lines(&launch));
 }
 
 #[test]
@@ -143,9 +168,10 @@ fn a_program_may_change_its_user() {
         show(seteuid(Uid::from_raw(0)));
         fs::remove_file(&private).unwrap();
         show(setgid(group));
+        show(setegid(Gid::from_raw(7)));
         show(setuid(user));
         show(setuid(Uid::from_raw(0)));
-        assert!(Command::new("/bin/sh").args(["-c", "id -u | cat"]).status().unwrap().success());
+        assert!(Command::new("/usr/bin/id").status().unwrap().success());
     });
     let mut command = Command::new(&launch.program);
     command.args(&launch.arguments).envs(launch.environment.clone());

@@ -1,13 +1,14 @@
-//! The system calls by which a program would cut the tracer off, or get at the real time.
+//! The system calls by which a program would cut the tracer off, get at the real time, or notice
+//! that the tracer has moved it.
 //!
-//! Which of them are trapped depends on the tracer's capabilities. So they have a seccomp filter of
-//! their own, and the scheduler does not see them: a seed gives the same run with and without them.
+//! Which of them are trapped depends on the host. So they have a seccomp filter of their own, and
+//! the scheduler does not see them: a seed gives the same run with and without them.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use nix::Result;
 use nix::libc::*;
 
-use super::syscalls::argument_is;
+use super::syscalls::{argument_has, argument_is};
 use super::thread::Syscall;
 use super::{Kernel, user_ids};
 use crate::linux::credentials;
@@ -15,14 +16,25 @@ use crate::linux::seccomp::Trapped;
 
 /// The guarded options of `prctl`.
 const OPTIONS: [i32; 3] = [PR_GET_DUMPABLE, PR_SET_DUMPABLE, PR_SET_TSC];
+/// The flags of a guarded `mmap`.
+const LOW_MEMORY: i32 = MAP_32BIT | MAP_ANONYMOUS;
 
-/// The guarded calls for a program of this thread.
-pub(super) fn trapped() -> Trapped {
+/// The guarded calls for a program of this thread, which `is_moved` to fixed addresses or not.
+pub(super) fn trapped(is_moved: bool) -> Trapped {
     let options = OPTIONS.map(|option| argument_is(0, option).seccomp_rule());
     let mut all = Trapped::from([(SYS_prctl, options.into())]);
     if credentials::may_lose_access() {
         let numbers = user_ids::SETTERS.iter().chain(&user_ids::GETTERS);
         all.extend(numbers.map(|number| (*number, Vec::new())));
+    }
+    if is_moved {
+        let conditions = [
+            (SYS_getrlimit, argument_is(0, RLIMIT_AS as i32)),
+            (SYS_setrlimit, argument_is(0, RLIMIT_AS as i32)),
+            (SYS_mlockall, argument_has(0, MCL_CURRENT)),
+            (SYS_mmap, argument_has(3, LOW_MEMORY)),
+        ];
+        all.extend(conditions.map(|(number, condition)| (number, vec![condition.seccomp_rule()])));
     }
     all
 }
@@ -34,6 +46,11 @@ impl Kernel {
             SYS_prctl if OPTIONS.contains(&(call.arguments()[0] as i32)) => self.guard_prctl(call),
             number if user_ids::SETTERS.contains(&number) => self.set_ids(call).map(Some),
             number if user_ids::GETTERS.contains(&number) => self.get_ids(call),
+            SYS_getrlimit | SYS_setrlimit => self.own_address_limit(call).map(Some),
+            SYS_mlockall => self.lock_memory(call),
+            SYS_mmap if call.arguments()[3] as i32 & LOW_MEMORY == LOW_MEMORY => {
+                self.map_low(call).map(Some)
+            }
             _ => return Ok(false),
         };
         match answer {

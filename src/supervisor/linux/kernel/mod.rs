@@ -6,6 +6,7 @@
 //! finds those at which faults can strike, and `guards` keeps the program within the tracer's
 //! reach. The other modules handle one family of calls each.
 
+mod address_space;
 mod attribute_requests;
 mod changes;
 mod denials;
@@ -224,7 +225,7 @@ impl Kernel {
         let (child, children) = spawn(launch)?;
         let tracee = Tracee(children.group);
         let reserved = loader::take_over(tracee)?;
-        let trapped = [syscalls::trapped(launch.rules, &devices), guards::trapped()];
+        let trapped = [syscalls::trapped(launch.rules, &devices), guards::trapped(reserved > 0)];
         loader::install_traps(tracee, trapped, launch.rules)?;
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;

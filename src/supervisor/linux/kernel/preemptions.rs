@@ -80,7 +80,9 @@ impl Kernel {
                 }
             }
         }
-        locations.iter().map(|location| location.address).collect()
+        // The file may be mapped by the time that another preemption sets the same breakpoint.
+        let recorded = locations.is_empty().then_some(site.address);
+        locations.iter().map(|location| location.address).chain(recorded).collect()
     }
 
     /// Whether the child of a `vfork` shares its parent's memory, and so would run into the

@@ -19,9 +19,8 @@ use super::futex::ANY_BIT;
 use super::signals::SignalInfo;
 use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
-use crate::linux::abi::{Rlimit, Rusage, SiginfoHead};
+use crate::linux::abi::{Rusage, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
-use crate::linux::injection::with_thread;
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, loader, sys};
 use crate::time::Time;
@@ -404,37 +403,6 @@ impl Kernel {
             call.replace_argument(1, self.thread(id as Id)?.tracee.0.as_raw() as u64);
         }
         Ok(Action::Pass)
-    }
-
-    /// Handles `prlimit64`. The address space that the tracer has reserved does not count towards
-    /// the program's limit.
-    pub(super) fn resource_limit(&mut self, call: &mut Syscall) -> Result<Action> {
-        let [id, resource, new, old, ..] = call.arguments();
-        let Image { shared, reserved, .. } = self.process(call.process)?.image;
-        if reserved == 0 || resource as i32 != libc::RLIMIT_AS as i32 {
-            return self.with_real_id(call);
-        }
-        let real = if id as Id == 0 { 0 } else { self.thread(id as Id)?.tracee.0.as_raw() };
-        let shifted = |address: u64, shift: fn(u64, u64) -> u64| {
-            let Rlimit { cur, max } = call.tracee.read_value(address)?;
-            let [cur, max] = [cur, max].map(|limit| {
-                if limit == libc::RLIM_INFINITY { limit } else { shift(limit, reserved) }
-            });
-            Result::Ok(Rlimit { cur, max })
-        };
-        with_thread(call.tracee, shared, |injector| {
-            let new =
-                if new == 0 { 0 } else { injector.push(&shifted(new, u64::saturating_add)?)? };
-            injector.call(call.number(), &[real as u64, resource, new, old])
-        })?;
-        if old != 0 {
-            call.tracee.write_value(old, &shifted(old, u64::saturating_sub)?)?;
-        }
-        // The actions are those of `with_real_id`, so that threads switch as on any other host.
-        if id as Id != 0 {
-            return call.execute(call.number(), &[0, resource, 0, 0]).map(Action::Executed);
-        }
-        call.answer(0).map(|()| Action::Pass)
     }
 
     /// Lets Linux run a call whose first argument is the virtual id of a thread, with the real id

@@ -59,10 +59,14 @@ fn reveal(injector: &mut Injector, ids: UserIds) -> Result<()> {
     injector.call(SYS_capset, &[header, own]).map(drop)
 }
 
-/// Brings the thread within the tracer's reach. Returns its ids if they had to change for that.
-fn equalise(injector: &Injector) -> Result<Option<UserIds>> {
+fn equal(ids: Ids) -> Ids {
+    Ids { real: ids.effective, saved: ids.effective, ..ids }
+}
+
+/// Brings the thread within the tracer's reach, and returns the ids that it had.
+fn equalise(injector: &Injector) -> Result<UserIds> {
     let ids = ids_of(injector.tracee);
-    let equal = ids.map(|ids| Ids { real: ids.effective, saved: ids.effective, ..ids });
+    let equal = ids.map(equal);
     if equal != ids {
         let keeps_capabilities = injector.call(SYS_prctl, &[PR_GET_KEEPCAPS as u64])?;
         injector.call(SYS_prctl, &[PR_SET_KEEPCAPS as u64, 1])?;
@@ -70,7 +74,7 @@ fn equalise(injector: &Injector) -> Result<Option<UserIds>> {
         injector.call(SYS_prctl, &[PR_SET_KEEPCAPS as u64, keeps_capabilities])?;
     }
     injector.call(SYS_prctl, &[PR_SET_DUMPABLE as u64, 1])?;
-    Ok((equal != ids).then_some(ids))
+    Ok(ids)
 }
 
 impl Kernel {
@@ -79,17 +83,25 @@ impl Kernel {
         credentials::follow_tracees();
         let shared = self.process(call.process)?.image.shared;
         let earlier = self.thread(call.thread)?.apparent_ids;
+        let is_of_user =
+            matches!(call.number(), SYS_setuid | SYS_setreuid | SYS_setresuid | SYS_setfsuid);
+        // The call concerns the user or the group, and the ids of the other stay as they are.
+        let merged = |concerned: UserIds, other: UserIds| match is_of_user {
+            true => UserIds { user: concerned.user, ..other },
+            false => UserIds { group: concerned.group, ..other },
+        };
         let change = with_thread(call.tracee, shared, |injector| {
-            earlier.map(|ids| reveal(injector, ids)).transpose()?;
+            earlier.map(|ids| reveal(injector, merged(ids, ids_of(call.tracee)))).transpose()?;
             let result = injector.call(call.number(), &call.arguments());
             let is_dumpable = injector.call(SYS_prctl, &[PR_GET_DUMPABLE as u64])? == 1;
             Ok((result, is_dumpable, equalise(injector)?))
         });
-        let (result, is_dumpable, apparent_ids) = change.map_err(|errno| {
+        let (result, is_dumpable, ids) = change.map_err(|errno| {
             let remedy = "Start the container with `--cap-add SYS_PTRACE`";
             TracerError::record("following a change of the user", errno, Some(remedy))
         })?;
-        self.thread(call.thread)?.apparent_ids = apparent_ids;
+        let ids = merged(ids, earlier.unwrap_or(ids));
+        self.thread(call.thread)?.apparent_ids = (ids != ids.map(equal)).then_some(ids);
         self.process(call.process)?.image.seems_undumpable |= !is_dumpable;
         result.map(u64::cast_signed)
     }

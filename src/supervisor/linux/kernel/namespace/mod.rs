@@ -28,6 +28,7 @@ use super::path_requests::{Access, own_link};
 use super::thread::{Action, Syscall};
 use crate::linux::shared::Shared;
 use crate::linux::tracee::{Tracee, checked};
+use crate::linux::tracer_error::TracerResult;
 use crate::namespace::{Namespace, PrivateFiles};
 
 const PATH_SIZE: usize = PATH_MAX as usize;
@@ -136,8 +137,8 @@ impl Kernel {
                 return self.replace_executable(call, index, &real).map(|()| None);
             }
             let end: &[u8] = if bytes.ends_with(b"/") { b"/\0" } else { b"\0" };
-            let address = self.lend(call, slot, &[real.as_os_str().as_bytes(), end].concat())?;
-            call.replace_argument(index, address);
+            let address = self.lend(call, slot, &[real.as_os_str().as_bytes(), end].concat());
+            call.replace_argument(index, address.of_tracer("translating a path")?);
         }
         match call.number() {
             SYS_readlink | SYS_readlinkat => self.read_link(call).map(Some),

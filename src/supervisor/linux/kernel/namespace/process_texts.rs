@@ -53,8 +53,7 @@ fn real_text(kernel: &Kernel, thread: Id, name: &str) -> String {
 
 /// The pages of address space that the process of `thread` has mapped.
 fn size(kernel: &Kernel, thread: Id) -> u64 {
-    let text = real_text(kernel, thread, "statm");
-    text.split(' ').next().and_then(|pages| pages.parse().ok()).unwrap_or(0)
+    kernel.mapped_bytes(thread) / PAGE as u64
 }
 
 /// The letter for the state of `thread`: it sleeps, or else it runs.
@@ -63,9 +62,9 @@ fn state(kernel: &Kernel, thread: Id) -> char {
 }
 
 fn stat(kernel: &mut Kernel, thread: Id) -> String {
-    /// The numbers of the fields that are Linux's own: the size of the address space, the limit on
-    /// memory, the addresses of the code and the stack, and those of the data and the arguments.
-    const COPIED: [usize; 12] = [23, 25, 26, 27, 28, 45, 46, 47, 48, 49, 50, 51];
+    /// The numbers of the fields that are Linux's own: the limit on memory, the addresses of the
+    /// code and the stack, and those of the data and the arguments.
+    const COPIED: [usize; 11] = [25, 26, 27, 28, 45, 46, 47, 48, 49, 50, 51];
     let text = real_text(kernel, thread, "stat");
     let (head, rest) = text.rsplit_once(") ").unwrap_or_default();
     let name = head.split_once(" (").unwrap_or_default().1;
@@ -81,6 +80,7 @@ fn stat(kernel: &mut Kernel, thread: Id) -> String {
         18 => "20".to_owned(),
         20 => kernel.threads_of(id).count().to_string(),
         22 => (process.started / CLOCK_TICK).to_string(),
+        23 => kernel.mapped_bytes(thread).to_string(),
         24 => RESIDENT_PAGES.to_string(),
         _ if COPIED.contains(&number) => real.to_owned(),
         _ => "0".to_owned(),
@@ -97,7 +97,11 @@ fn status(kernel: &mut Kernel, thread: Id) -> String {
     ];
     let real = real_text(kernel, thread, "status");
     let is_copied = |line: &&str| line.split_once(':').is_some_and(|it| COPIED.contains(&it.0));
-    let mut text: String = real.lines().filter(is_copied).map(|it| format!("{it}\n")).collect();
+    let shown = |line: &str| match line.starts_with("VmSize:") {
+        true => format!("VmSize:\t{:>8} kB\n", kernel.mapped_bytes(thread) / 1024),
+        false => format!("{line}\n"),
+    };
+    let mut text: String = real.lines().filter(is_copied).map(shown).collect();
     let (id, processors) = (kernel.threads[&thread].process, processor_list(kernel));
     let (parent, threads) = (kernel.processes[&id].parent, kernel.threads_of(id).count());
     let (state, resident) = (state(kernel, thread), RESIDENT_PAGES * PAGE as u64 / 1024);

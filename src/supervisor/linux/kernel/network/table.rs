@@ -16,6 +16,7 @@ use super::addresses::as_ipv6;
 use super::proxy::Proxy;
 use crate::Rules;
 use crate::identity::Identity;
+use crate::linux::injection::with_thread;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::{File, open_descriptors};
 use crate::linux::kernel::thread::{Action, Event, Id, Position, Syscall, Wait};
@@ -293,10 +294,17 @@ impl Kernel {
         let result = self.lend(call, 0, &[0; 8])?;
         let kind = libc::SOCK_STREAM | flags & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
         let arguments = [libc::AF_UNIX as u64, kind as u64, 0, result];
-        checked(match position {
+        let created = checked(match position {
             Position::BeforeCall => call.execute(libc::SYS_socketpair, &arguments)?,
             Position::AfterCall => call.execute_another(libc::SYS_socketpair, &arguments)?,
-        })?;
+        });
+        if created == Err(Errno::EMFILE) {
+            with_thread(call.tracee, self.process(call.process)?.image.shared, |injector| {
+                injector.call_with_spare_descriptor(libc::SYS_socketpair, &arguments)
+            })?;
+        } else {
+            created?;
+        }
         let [near, far] = [call.tracee.read_int(result)?, call.tracee.read_int(result + 4)?];
         let descriptors = &self.process(call.process)?.descriptors;
         let copies = (descriptors.get(near), descriptors.copy(far));

@@ -39,7 +39,7 @@ pub(in crate::linux::kernel) const fn is(argument: u8, value: i32) -> Condition 
     Condition::Masked { argument, mask: !0, value }
 }
 
-const fn has(argument: u8, flag: i32) -> Condition {
+pub(in crate::linux::kernel) const fn has(argument: u8, flag: i32) -> Condition {
     Condition::Masked { argument, mask: flag, value: flag }
 }
 

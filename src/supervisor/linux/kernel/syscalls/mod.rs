@@ -16,7 +16,7 @@ use crate::Rules;
 use crate::devices::Devices;
 use crate::linux::seccomp::Trapped;
 use filters::Filter;
-pub(super) use filters::is as argument_is;
+pub(super) use filters::{has as argument_has, is as argument_is};
 use notes::Note;
 use row::{Row, Treatment};
 use table::TABLE;

@@ -339,7 +339,7 @@ pub(super) static TABLE: &[Row] = &[
     unsupported(299, "recvmmsg"),
     passed(300, "fanotify_init", Notifications),
     passed(301, "fanotify_mark", Notifications),
-    emulated(302, "prlimit64", Kernel::resource_limit, TranslatedId),
+    emulated(302, "prlimit64", Kernel::prlimit, TranslatedId),
     passed(303, "name_to_handle_at", UntranslatedPaths),
     passed(304, "open_by_handle_at", Administration),
     emulated(305, "clock_adjtime", Kernel::adjtimex, ClockState).before_v4(FORBIDDEN),
