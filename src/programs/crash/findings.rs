@@ -50,14 +50,12 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Adds the result of a check. Fails if the supervisor is to blame for it.
+    /// Adds the result of a check. Fails if the check could not be run to its end.
     fn add(&mut self, (state, ending): Checked) -> Result<(), String> {
         let ending = ending?;
         self.states += 1;
         if ending.is_success() {
             return Ok(());
-        } else if ending.failure.as_ref().is_some_and(|it| it.is_supervisor_limit()) {
-            return Err(format!("the check {}", ending.explanation()));
         }
         self.slow_failures +=
             usize::from(ending.failure.as_ref().is_none_or(|it| it.is_resource_limit()));

@@ -4,12 +4,13 @@ use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::OnceLock;
 
 use seedbed_supervisor::disk::Disk;
 use seedbed_supervisor::local::{Devices, Mount, Namespace, Tracer, with_tracer};
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::point::{CallKind, Decision, Observer, Point};
-use seedbed_supervisor::{Launch, Output, Rules};
+use seedbed_supervisor::{Failure, Launch, Output, Rules};
 use seedbed_support::digest::digest_of;
 
 use super::Test;
@@ -52,10 +53,14 @@ impl Observer for AtFiles {
     }
 }
 
+/// The first failure of the supervisor itself on any machine of a test, which is then incomplete.
+pub type Breakdown = OnceLock<Failure>;
+
 /// A machine whose files are in the folder `root`. It sees their subfolder [`FOLDER`] at the path
 /// of the user's folder, so no path leads it to the original.
 pub struct Machine<'a> {
     test: &'a Test,
+    breakdown: &'a Breakdown,
     tracer: &'a Tracer,
     root: &'a Path,
     pub namespace: Namespace,
@@ -67,7 +72,11 @@ fn shown_folder(test: &Test) -> &Path {
 
 impl<'a> Machine<'a> {
     /// A machine whose files in [`FOLDER`] and [`TMP`] have the times of the real files.
-    pub fn new(test: &'a Test, tracer: &'a Tracer, root: &'a Path) -> Result<Machine<'a>, String> {
+    pub fn new(
+        (test, breakdown): (&'a Test, &'a Breakdown),
+        tracer: &'a Tracer,
+        root: &'a Path,
+    ) -> Result<Machine<'a>, String> {
         let (folder, memory) = (root.join(FOLDER), root.join("shm"));
         let created = [&folder, &memory].into_iter().try_for_each(fs::create_dir_all);
         let mut copy = Mount::new(shown_folder(test), folder);
@@ -77,7 +86,7 @@ impl<'a> Machine<'a> {
             .and_then(|()| Namespace::new("localhost", mounts).with_private_files(root))
             .map_err(|error| format!("the files of a command can't be prepared: {error}"))?
             .with_stored_times(&[FOLDER, TMP].map(|name| root.join(name)));
-        Ok(Machine { test, tracer, root, namespace })
+        Ok(Machine { test, breakdown, tracer, root, namespace })
     }
 
     fn launch(&self, role: Role) -> Launch {
@@ -128,12 +137,16 @@ impl<'a> Machine<'a> {
         process.set_clock_offset(role as i64 * ROLE_OFFSET);
         input.iter().for_each(|line| process.queue(line));
         process.end_input();
-        run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
+        let ending = run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
             if self.test.has_closures {
                 output.stdout = output.stdout.iter().filter_map(|line| promise_in(line)).collect();
             }
             observe(output)
-        })
+        })?;
+        if let Some(failure @ Failure::Unsupervised(_)) = &ending.failure {
+            self.breakdown.get_or_init(|| failure.clone());
+        }
+        Ok(ending)
     }
 }
 

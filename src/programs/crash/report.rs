@@ -119,6 +119,24 @@ pub struct Report {
 }
 
 impl Report {
+    /// The report of a test that has ended without any result, for this `reason`.
+    pub(super) fn incomplete(name: &str, harshest: Fault, reason: String) -> Report {
+        Report {
+            name: name.to_owned(),
+            verdict: Verdict::incomplete(reason),
+            harshest,
+            points: 0,
+            tried_points: 0,
+            states: 0,
+            promises: 0,
+            is_cut_short: false,
+            caveats: Vec::new(),
+            uncovered: Vec::new(),
+            failures: Vec::new(),
+            page: None,
+        }
+    }
+
     /// The first line of the report.
     pub fn heading(&self) -> String {
         let (states, points) = (counted(self.states, "state"), counted(self.points, "point"));
@@ -135,6 +153,7 @@ impl Report {
                 format!("{} in {extent}", counted(self.failures.len(), "distinct failure"))
             }
             Verdict::Vacuous { reason, .. } => format!("vacuous: {reason}"),
+            Verdict::Incomplete { reason } if self.states == 0 => format!("incomplete: {reason}"),
             Verdict::Incomplete { reason } => format!("incomplete after {extent}: {reason}"),
         };
         let faults = match self.harshest {

@@ -12,7 +12,7 @@ use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
 use super::findings::{self, Findings, Group, State};
-use super::machine::{FOLDER, Machine, Role, TMP, supervised};
+use super::machine::{Breakdown, FOLDER, Machine, Role, TMP, supervised};
 use super::report::{Failure, Report, SHOWN_MAX};
 use super::states::{Recording, StateId, Workload, uncopied};
 use super::{Fault, Test, folder};
@@ -60,11 +60,17 @@ fn garble(file: &Path) -> std::io::Result<()> {
 
 impl Search<'_> {
     /// Runs the check in the folder `root`, with the first `promises`, and removes that folder.
+    /// Fails if the check ends at a limit of the supervisor, and so shows nothing.
     fn check(&self, tracer: &Tracer, root: &Path, promises: usize) -> Result<Ending, String> {
         let input = (Role::Check, &self.recording.promises[..promises]);
-        let ending = Machine::new(self.test, tracer, root)?.run(input, None, &mut |_| Ok(()));
+        let machine = Machine::new((self.test, self.workload.breakdown), tracer, root);
+        let ending = machine?.run(input, None, &mut |_| Ok(()));
         scratch::remove(root);
-        ending
+        let ending = ending?;
+        match ending.failure.as_ref().is_some_and(|failure| failure.is_supervisor_limit()) {
+            true => Err(format!("the check {}", ending.explanation())),
+            false => Ok(ending),
+        }
     }
 
     /// Runs the check with all promises in a copy of the folder `root`, after `damage` is done to
@@ -238,6 +244,7 @@ impl Test {
         root: &Path,
         omitted: &[PathBuf],
         options: &Options<'_>,
+        breakdown: &Breakdown,
     ) -> Result<(), String> {
         [FOLDER, TMP]
             .iter()
@@ -253,7 +260,7 @@ impl Test {
             return Ok(());
         }
         let ending = supervised(|tracer| {
-            let machine = Machine::new(self, tracer, root)?;
+            let machine = Machine::new((self, breakdown), tracer, root)?;
             let ending = machine.run((Role::Setup, &[]), None, &mut |_| Ok(()))?;
             machine.namespace.store_times(root).map(|()| ending).map_err(uncopied)
         })?;
@@ -271,12 +278,21 @@ impl Test {
     pub fn run(&self, options: &Options<'_>) -> Result<Report, String> {
         seedbed_supervisor::availability()
             .map_err(|why| format!("no command can be crashed here: {why}"))?;
+        let breakdown = Breakdown::new();
+        self.search(options, &breakdown).or_else(|error| {
+            let failure = breakdown.get().ok_or(error)?;
+            Ok(Report::incomplete(&self.name, self.harshest, format!("a command {failure}")))
+        })
+    }
+
+    fn search(&self, options: &Options<'_>, breakdown: &Breakdown) -> Result<Report, String> {
         let scratch = scratch::folder().map_err(uncopied)?;
         let (prepared, end) = (scratch.path().join("prepared"), scratch.path().join("end"));
         let of_user = self.folder.iter().map(|folder| folder.join(FAILURES));
         let own = [scratch.path().to_owned()].into_iter().chain(options.out.canonicalize());
-        self.prepare(&prepared, &Vec::from_iter(of_user.chain(own)), options)?;
-        let workload = Workload { test: self, scratch: scratch.path(), prepared: &prepared };
+        self.prepare(&prepared, &Vec::from_iter(of_user.chain(own)), options, breakdown)?;
+        let workload =
+            Workload { test: self, breakdown, scratch: scratch.path(), prepared: &prepared };
         let recording = supervised(|tracer| {
             workload.run(tracer, Fault::Crash, &mut |moment| match moment.call {
                 Some(_) if moment.index == self.points_max => {

@@ -36,6 +36,11 @@ pub fn notes_on<T: Show>(summary: &Summary<T>) -> Vec<String> {
             summary.totals.seeds.end.saturating_sub(1),
             T::CAUSES_OF_DIFFERENCE
         ));
+        if seedbed_supervisor::local::has_random_addresses() {
+            let note = "this container keeps address randomisation on, which the supervisor may \
+                        not undo for all mappings: try `--security-opt seccomp=unconfined`";
+            notes.push(note.to_owned());
+        }
         notes.extend_from_slice(difference);
     }
     notes.extend(summary.totals.note_on_outside_writes());

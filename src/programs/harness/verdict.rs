@@ -1,6 +1,7 @@
 //! The verdict on a run or a test, and the properties that every kind of test has.
 
 use std::fmt::{self, Display};
+use std::io;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -67,6 +68,18 @@ pub enum Stop {
     TooLarge(String),
     /// The programs can't be run, for this reason.
     Unusable(String),
+}
+
+impl Stop {
+    /// The end of a run whose node `name` can't be started. If that is due to the supervisor, the
+    /// run is incomplete.
+    pub fn of_start(name: &str, error: &io::Error) -> Stop {
+        let reason = format!("{name} can't be started: {error}");
+        match error.kind() {
+            io::ErrorKind::Unsupported => Stop::Incomplete(reason),
+            _ => Stop::Unusable(reason),
+        }
+    }
 }
 
 /// The ways in which a run or a test lacks the evidence for a pass.

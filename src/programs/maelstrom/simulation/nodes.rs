@@ -100,7 +100,7 @@ impl Simulation<'_> {
     pub(super) fn boot(&mut self, node: usize) -> Progress {
         let started = self.host.start(node, self.plan, self.aimer.start(node));
         let name = self.run.names.of_node(node);
-        started.map_err(|error| Stop::Unusable(format!("{name} can't be started: {error}")))?;
+        started.map_err(|error| Stop::of_start(&name, &error))?;
         self.work += BOOT_WORK;
         self.set_clock(node);
         // Faults may keep a restarted node from answering.

@@ -140,9 +140,10 @@ impl Simulation<'_> {
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         self.machines[node].is_asked_to_stop = false;
-        if matches!(definition.role, Role::Tasks) && !failure.is_supervisor_limit() {
+        let is_own = !failure.is_supervisor_limit();
+        if matches!(definition.role, Role::Tasks) && is_own {
             return self.end_task(node, Some(failure));
-        } else if definition.is_closure && !self.machines[node].has_closure_begun {
+        } else if definition.is_closure && !self.machines[node].has_closure_begun && is_own {
             let description = format!(
                 "{how} before its closure begins. Each node runs the test's body again, in a \
                  folder of its own and without the test's variables, and must get to the same \
@@ -156,7 +157,7 @@ impl Simulation<'_> {
         let may_stop = self.machines[node].may_stop_until >= Some(self.now);
         let is_requested = is_clean(failure) && (may_stop || self.awaits_undo(node));
         self.record(Event::Exit { node, how: how.clone(), is_requested });
-        if failure.is_supervisor_limit() {
+        if !is_own {
             return Err(self.incomplete(node, &how));
         } else if is_requested {
             self.note_stop(node);

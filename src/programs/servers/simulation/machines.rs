@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use seedbed_supervisor::Failure;
 use seedbed_supervisor::disk::Disk;
 use seedbed_supervisor::local::{Boot, Denial, Devices, LocalProcess, Namespace};
 use seedbed_supervisor::network::Interface;
@@ -234,8 +235,7 @@ impl Simulation<'_> {
             outside: Some(self.outside.clone()),
             observer: self.aimer.start(node),
         };
-        let unusable =
-            |error| Stop::Unusable(format!("{} can't be started: {error}", definition.name));
+        let unusable = |error| Stop::of_start(&definition.name, &error);
         machine.assertions.iter_mut().try_for_each(assertions::Output::clear).map_err(unusable)?;
         machine.has_closure_begun = false;
         machine.process = Some(self.tracer.spawn_with(&launch, devices).map_err(unusable)?);
@@ -334,7 +334,9 @@ impl Simulation<'_> {
         strikes.into_iter().try_for_each(|strike| self.begin_aimed_fault(node, strike))?;
         self.take_assertions(node)?;
         output.stdout.iter().try_for_each(|line| self.take_line(node, line))?;
-        if let Some(strike) = last {
+        if let Some(failure @ Failure::Unsupervised(_)) = &output.failure {
+            return self.note_exit(node, failure);
+        } else if let Some(strike) = last {
             // What the node has sent before its point is on its way.
             self.serve_interface(node, None);
             return self.begin_aimed_fault(node, strike);
