@@ -123,7 +123,11 @@ pub fn program_test(
             }
         };
     }
-    maelstrom::Test::new(options.command(), settings, options.limits(), mode(options)?)
+    let mode = mode(options)?;
+    let mut test = maelstrom::Test::new(options.command(), settings, options.limits(), mode)?;
+    test.is_fallback =
+        mode == Mode::RealTime && !options.real_time && seedbed_supervisor::IS_SUPPORTED;
+    Ok(test)
 }
 
 /// Decides whether a program runs under the supervisor or in real time. Fails if it must run in

@@ -57,8 +57,8 @@ pub trait Summarize: Test {
     /// The main settings, as the first line of a report lists them.
     fn settings_line(summary: &Summary<Self>) -> String;
 
-    /// The verdict *vacuous* if the runs together have not tested enough, although some of them
-    /// hold.
+    /// The verdict *vacuous* or *incomplete* if the runs together have not tested enough, although
+    /// some of them hold.
     fn missing_evidence(summary: &Summary<Self>) -> Option<Verdict>;
 
     /// A caveat for the first line of a pass, as a clause, if this kind of test has one of its own.

@@ -99,6 +99,8 @@ pub struct Test {
     settings: Settings,
     limits: Limits,
     mode: Mode,
+    /// Whether the test runs in real time unasked, on a platform where the supervisor should work.
+    pub is_fallback: bool,
     revision: Revision,
 }
 
@@ -115,7 +117,7 @@ impl Test {
         if settings.nemesis.contains(&Nemesis::Command) {
             return Err("`--nemesis command` needs a cluster file with a `[[fault]]`".to_owned());
         }
-        Ok(Test { command, settings, limits, mode, revision: Revision::LATEST })
+        Ok(Test { command, settings, limits, mode, is_fallback: false, revision: Revision::LATEST })
     }
 
     /// The preemption points of `seed`; `None` if that seed preempts threads only before writes.
@@ -128,8 +130,13 @@ impl Test {
         if !interleaving::preempts_at_instructions(&self.settings, seed) {
             return Ok(None);
         }
+        self.covered(program).map(Some)
+    }
+
+    /// What the coverage run has found. The first call makes that run.
+    fn covered<'a>(&self, program: &'a Program) -> Result<&'a PreemptionPoints, String> {
         let found = program.preemption_points.get_or_init(|| self.find_preemption_points(program));
-        Ok(Some(found.as_ref()?))
+        Ok(found.as_ref()?)
     }
 }
 

@@ -30,6 +30,9 @@ pub struct Subject {
     /// The SHA-256 of the executable and its arguments.
     digest: String,
     mode: Mode,
+    /// Whether the test ran in real time unasked, on a platform where the supervisor should work.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_fallback: bool,
 }
 
 /// A digest of the seed, and of all that the nodes have written in each step.
@@ -49,7 +52,12 @@ impl Summarize for Test {
     const NONDETERMINISTIC: &str = "the program is nondeterministic";
 
     fn subject(&self, program: &Program) -> Subject {
-        Subject { command: self.command.clone(), digest: program.digest.clone(), mode: self.mode }
+        Subject {
+            command: self.command.clone(),
+            digest: program.digest.clone(),
+            mode: self.mode,
+            is_fallback: self.is_fallback,
+        }
     }
 
     fn totals(&self, program: &Program, trace: &Trace) -> Totals<Statistics> {
@@ -84,7 +92,13 @@ impl Summarize for Test {
         summary.settings.to_string()
     }
 
-    fn missing_evidence(Summary { settings, totals, .. }: &Summary) -> Option<Verdict> {
+    fn missing_evidence(Summary { subject, settings, totals }: &Summary) -> Option<Verdict> {
+        if subject.is_fallback {
+            return Some(Verdict::incomplete(
+                "the supervisor can't start here, and a run in real time misses most races. \
+                 `--real-time` accepts such a run",
+            ));
+        }
         if let Some((kind, _)) = totals.calls.iter().find(|(_, outcomes)| outcomes.ok == 0) {
             return Some(Verdict::vacuous(
                 Skip::TypeNeverSucceeds,
@@ -171,6 +185,8 @@ impl Divide for Test {
 
     fn definition(&self) -> Vec<Value> {
         let usual = [json!(self.command), json!(self.mode), json!(self.limits.memory_max)];
-        usual.into_iter().chain(self.limits.stored_cpu_max().map(|limit| json!(limit))).collect()
+        let limit = self.limits.stored_cpu_max().map(|limit| json!(limit));
+        let fallback = self.is_fallback.then(|| json!({ "is_fallback": true }));
+        usual.into_iter().chain(limit).chain(fallback).collect()
     }
 }
