@@ -23,6 +23,19 @@ pub struct Site {
     pub kind: SiteKind,
 }
 
+/// The name of a file without its version or hash: `libc` for `libc.so.6` and for `libc-2.31.so`.
+fn stem(path: &str) -> Option<&str> {
+    path.rsplit('/').next()?.split(['-', '.']).next()
+}
+
+impl Site {
+    /// Whether the file at `path` is, by its name, a version of the one with this instruction.
+    #[doc(hidden)]
+    pub fn is_in_file(&self, path: &str) -> bool {
+        stem(&self.file) == stem(path)
+    }
+}
+
 /// The kind of a preemption point: why a race may depend on a thread switch before its instruction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

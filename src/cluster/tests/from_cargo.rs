@@ -120,6 +120,8 @@ fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
     assert!(after(&message, "::error file=").starts_with("src/cluster/tests/from_cargo.rs"));
     let page = fs::read_to_string(package.path(after(&message, "view:"))).unwrap();
     assert!(page.contains("c1 panics at"));
+    let trace = fs::read_to_string(package.path(after(&message, "trace:"))).unwrap();
+    assert!(!trace.contains(package.0.path().to_str().unwrap()), "{trace}");
     let junit = || fs::read_to_string(package.path("junit.xml")).unwrap();
     assert!(junit().contains("failures=\"1\"") && junit().contains("c1 panics at"), "{}", junit());
     package.expect(&[("SEEDBED_JUNIT", "junit.xml")], true, "no violation in 1 run");

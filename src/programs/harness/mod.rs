@@ -26,7 +26,7 @@
 //! | `verdict`, `outside`, `judges`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
-//! | `store`, `shard` | files |
+//! | `local_paths`, `store`, `shard` | files |
 //! | `switches`, `show`, `report`, `keep_going`, `replay` | results for users |
 
 pub mod aim;
@@ -38,6 +38,7 @@ pub mod judges;
 pub mod keep_going;
 pub mod latency;
 pub mod limits;
+pub mod local_paths;
 pub mod nemesis;
 pub mod one_shot;
 pub mod outside;

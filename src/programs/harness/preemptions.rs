@@ -4,6 +4,8 @@
 //! they get a large share of the preemptions. A plain atomic store has no mark that tells it from
 //! other stores, and a data race needs none, so the other stores keep a share, too.
 
+use std::cmp::Reverse;
+
 use seedbed_supervisor::{Preemption, Site, SiteKind};
 use serde::{Deserialize, Serialize};
 
@@ -108,9 +110,21 @@ impl PreemptionPoints {
         Preemption::new(site, skips as u32, delay as u32)
     }
 
-    /// Whether the program still has the instruction of `site`, at its address.
+    /// Whether the program still has the instruction of `site`, at its offset in its file.
     pub fn contains(&self, site: &Site) -> bool {
-        self.0.iter().any(|own| (own.address, own.code) == (site.address, site.code))
+        self.0.iter().any(|own| (own.offset, own.code) == (site.offset, site.code))
+    }
+
+    /// The points that may stand for `site` in another version of its file: those of its kind in a
+    /// file with its name. Those in its function come first, and then those with similar code.
+    pub fn substitutes(&self, site: &Site) -> Vec<&Site> {
+        let is_alike = |own: &&Site| own.kind == site.kind && own.is_in_file(&site.file);
+        let mut all = Vec::from_iter(self.0.iter().filter(is_alike));
+        all.sort_by_key(|own| {
+            let is_in_function = own.function.is_some() && own.function == site.function;
+            Reverse((is_in_function, (own.code ^ site.code).trailing_zeros()))
+        });
+        all
     }
 
     /// Draws a point like `site`, which may be from another build of the program: of its kind and

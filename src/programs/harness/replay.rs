@@ -8,6 +8,9 @@ use super::store::Saved;
 use super::test::Trace;
 use super::verdict::{NO_VERDICT, Verdict};
 
+/// The most runs in which a replay tries other instructions for its preemptions.
+const SUBSTITUTIONS_MAX: usize = 32;
+
 /// A new run of a saved plan, and how it compares with the recorded run.
 pub struct Replay<T: Show> {
     /// The new run.
@@ -30,6 +33,34 @@ pub fn run_again<T: Show>(
     Ok(Trace { from: saved.from.clone(), ..trace })
 }
 
+/// Looks for the violation of `saved` with substitutes for the preemption points that the programs
+/// no longer have. The supervisor finds such a point only if its function has a symbol.
+fn with_substitutes<T: Show>(
+    test: &T,
+    programs: &T::Programs,
+    saved: &Trace<T>,
+) -> Result<Option<Trace<T>>, String> {
+    let mut plan = saved.plan.for_another_run().unwrap_or_else(|| saved.plan.clone());
+    let substitutes = Vec::from_iter(T::preemptions(&mut plan).iter().map(|planned| {
+        let Some(site) = &planned.preemption.site else { return Vec::new() };
+        let points = test.points_of(programs, planned.node).filter(|it| !it.contains(site));
+        points.map(|points| points.substitutes(site)).unwrap_or_default()
+    }));
+    let rounds = substitutes.iter().map(Vec::len).max().unwrap_or(0).min(SUBSTITUTIONS_MAX);
+    for round in (0..rounds).take_while(|_| !interrupted()) {
+        for (planned, sites) in T::preemptions(&mut plan).iter_mut().zip(&substitutes) {
+            if let Some(site) = sites.iter().cycle().nth(round) {
+                planned.preemption.site = Some((*site).clone());
+            }
+        }
+        let trace = Trace::record(test, programs, &plan)?;
+        if trace.property() == saved.property() {
+            return Ok(Some(Trace { from: saved.from.clone(), ..trace }));
+        }
+    }
+    Ok(None)
+}
+
 impl<T: Show> Replay<T> {
     /// Executes the plan of a saved trace in `test`, and compares the new run with the recorded
     /// one. `test` may have other programs than the recorded test.
@@ -46,6 +77,14 @@ impl<T: Show> Replay<T> {
             notes.extend(difference);
             if old.plan.for_another_run().is_some() {
                 trace = run_again(test, programs, old)?;
+            }
+            if old.property().is_some()
+                && trace.property().is_none()
+                && let Some(found) = with_substitutes(test, programs, old)?
+            {
+                let note = "the code has changed, so threads are preempted at similar instructions";
+                notes.push(note.to_owned());
+                trace = found;
             }
         }
         // A shrunk plan may have too few calls for a pass, but enough to show that its bug is gone.

@@ -11,6 +11,8 @@ use seedbed_support::text::without_bom;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
+use super::local_paths::with_local_paths;
+use super::preemptions::{PlannedPreemption, PreemptionPoints};
 use super::test::{Test, Trace};
 use super::text::excerpt;
 
@@ -62,7 +64,7 @@ pub trait Store: Test {
     /// What a file records of the programs, so that a replay can tell whether they have changed.
     type Build;
 
-    /// The text of a trace's file.
+    /// The text of a trace's file, which has placeholders for the paths of this machine.
     fn store(&self, programs: &Self::Programs, trace: &Trace<Self>) -> serde_json::Result<String>;
 
     /// Rebuilds the test and the trace of a file, and checks that they fit. This runs nothing.
@@ -83,6 +85,16 @@ pub trait Store: Test {
         saved: &Saved<Self>,
     ) -> Vec<String>;
 
+    /// The preemptions of `plan`, which a replay may move to other instructions.
+    fn preemptions(plan: &mut Self::Plan) -> &mut [PlannedPreemption];
+
+    /// The preemption points of the program of `node`, if a coverage run finds them.
+    fn points_of<'a>(
+        &self,
+        programs: &'a Self::Programs,
+        node: usize,
+    ) -> Option<&'a PreemptionPoints>;
+
     /// Whether each call of a run has ended as it may without any fault.
     fn are_calls_served(run: &Self::Run) -> bool;
 }
@@ -98,7 +110,7 @@ pub struct Saved<T: Store> {
 impl<T: Store> Saved<T> {
     /// Reads a file; `None` if it is no trace of this kind of test.
     pub fn read(path: &Path) -> Option<Result<Saved<T>, String>> {
-        let file = T::FORMAT.parse(&T::FORMAT.read(path)?);
+        let file = T::FORMAT.parse(&with_local_paths(&T::FORMAT.read(path)?, path));
         let saved = file.map_err(|wrong| format!("the trace {wrong}")).and_then(T::load);
         Some(saved.map_err(|reason| format!("{}: {reason}", path.display())))
     }

@@ -13,6 +13,8 @@ use super::run::Run;
 use super::workload::response::kind;
 use super::{Test, Trace};
 use crate::harness::limits::Limits;
+use crate::harness::local_paths::without_local_paths;
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::settings::{RulesMarker, Settings};
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::verdict::{Outcome, Verdict};
@@ -81,7 +83,7 @@ impl Store for Test {
     type Build = String;
 
     fn store(&self, program: &Program, trace: &Trace) -> serde_json::Result<String> {
-        serde_json::to_string_pretty(&File {
+        let json = serde_json::to_string_pretty(&File {
             program_trace_version: Self::FORMAT.version,
             command: self.command.clone(),
             digest: program.digest.clone(),
@@ -94,7 +96,8 @@ impl Store for Test {
             settings: self.settings.clone(),
             plan: &trace.plan,
             run: &trace.run,
-        })
+        })?;
+        Ok(without_local_paths(&json, &std::env::current_dir().unwrap_or_default()))
     }
 
     fn load(file: Self::File) -> Result<Saved<Test>, String> {
@@ -122,6 +125,14 @@ impl Store for Test {
     fn changes(&self, program: &Program, _: &Trace, saved: &Saved<Test>) -> Vec<String> {
         let note = "the program has changed; it gets the same calls and faults";
         Vec::from_iter((program.digest != saved.build).then(|| note.to_owned()))
+    }
+
+    fn preemptions(plan: &mut Self::Plan) -> &mut [PlannedPreemption] {
+        &mut plan.preemptions
+    }
+
+    fn points_of<'a>(&self, program: &'a Program, _: usize) -> Option<&'a PreemptionPoints> {
+        self.covered(program).ok()
     }
 
     fn are_calls_served(run: &Run) -> bool {

@@ -12,6 +12,8 @@ use super::run::Run;
 use super::schedules::Share;
 use super::{Test, Trace};
 use crate::harness::limits::Limits;
+use crate::harness::local_paths::without_local_paths;
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::settings::Settings;
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::summary::Digests;
@@ -65,7 +67,7 @@ impl Store for Test {
 
     fn store(&self, _: &Commands, trace: &Trace) -> serde_json::Result<String> {
         let nodes = self.cluster.nodes.iter();
-        serde_json::to_string_pretty(&File {
+        let json = serde_json::to_string_pretty(&File {
             cluster_trace_version: Self::FORMAT.version,
             test: self.origin.clone(),
             file: self.cluster.source.clone(),
@@ -76,7 +78,10 @@ impl Store for Test {
             environments: nodes.map(|node| (node.name.clone(), node.environment.clone())).collect(),
             digests: host::digests(&self.cluster, &trace.inputs),
             trace,
-        })
+        })?;
+        // A `#[test]` may have left the folder of its package.
+        let here = std::env::current_dir().ok().filter(|_| self.origin.is_none());
+        Ok(without_local_paths(&json, here.as_deref().unwrap_or(self.cluster.source.folder())))
     }
 
     fn load(file: File<Trace>) -> Result<Saved<Test>, String> {
@@ -149,6 +154,14 @@ impl Store for Test {
             notes.push("the cluster has changed; it gets the same calls and faults".to_owned());
         }
         notes
+    }
+
+    fn preemptions(plan: &mut Self::Plan) -> &mut [PlannedPreemption] {
+        &mut plan.preemptions
+    }
+
+    fn points_of<'a>(&self, commands: &'a Commands, node: usize) -> Option<&'a PreemptionPoints> {
+        self.covered(commands).ok()?.points.get(&self.cluster.nodes[node].group)
     }
 
     fn are_calls_served(run: &Run) -> bool {

@@ -22,11 +22,6 @@ pub(super) struct Location {
     pub code: u64,
 }
 
-/// The name of a file without its version or hash: `libc` for `libc.so.6` and for `libc-2.31.so`.
-fn stem(path: &str) -> Option<&str> {
-    path.rsplit('/').next()?.split(['-', '.']).next()
-}
-
 /// Reads `length` bytes at `offset` in the file of `region`, if the region maps that offset.
 /// Returns their address too.
 fn read_code(region: &Region, offset: u64, length: u64) -> Option<(u64, Vec<u8>)> {
@@ -102,7 +97,7 @@ fn in_same_function(site: &Site, region: &Region) -> Vec<Location> {
 /// The instructions in `processes` that stand for `site`, which is not at its recorded address.
 pub(super) fn find(site: &Site, processes: impl Iterator<Item = Tracee>) -> Vec<Location> {
     let mut files = Vec::from_iter(processes.flat_map(regions).filter(Region::is_code_of_file));
-    let has_name = |region: &Region| stem(&region.name) == stem(&site.file);
+    let has_name = |region: &Region| site.is_in_file(&region.name);
     let is_library = |path: &str| path.ends_with(".so") || path.contains(".so.");
     if files.iter().any(has_name) {
         files.retain(has_name);
