@@ -24,8 +24,13 @@ mod harness;
 mod languages;
 mod machines;
 mod node;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod other_machines;
 mod pages;
 mod power_loss;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[path = "../../supervisor/tests/confine/profile.rs"]
+mod profile;
 mod races;
 mod racy_node;
 mod recovery;
@@ -76,6 +81,8 @@ fn main() -> ExitCode {
         harness::all,
         languages::all,
         machines::all,
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        other_machines::all,
         pages::all,
         power_loss::all,
         races::all,
