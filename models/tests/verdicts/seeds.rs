@@ -7,15 +7,22 @@
 use seedbed::scenario::AnyScenario;
 use seedbed::testing::script::seeds_in_a_line;
 
+use crate::common::updates;
+
 /// Computes a line again, or a part of it, and returns the line as it should be.
 pub type Repeat = fn(&[AnyScenario], &str) -> Result<String, String>;
 
 pub fn repeat_all(catalogue: &[AnyScenario], line: &str) -> Result<String, String> {
-    let (command, _) = line.split_once(" => ").unwrap_or((line, ""));
+    let (command, results) = line.split_once(" => ").unwrap_or((line, ""));
+    // `repeat_first` tests this part, so it is computed here only if it is to be rewritten.
+    let recorded_first = results.split_once("; ").map(|(_, first)| first).filter(|_| !updates());
     let all = seeds_in_a_line(catalogue, command)?;
     let (failed, runs) = counts(&all)?;
     for part in [4, 2] {
-        let first = first_seeds(catalogue, command, runs.div_ceil(part))?;
+        let first = match recorded_first {
+            Some(first) if counts(first)?.1 == runs.div_ceil(part) => first.to_owned(),
+            _ => first_seeds(catalogue, command, runs.div_ceil(part))?,
+        };
         if failed == 0 || counts(&first)?.0 > 0 {
             return Ok(format!("{command} => {all}; {first}"));
         }
