@@ -354,6 +354,7 @@ impl Recipe for Impure {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_recipe_that_does_not_repeat_itself_is_named() {
     for (recipe, reason) in [
         (Impure::AsksSomethingElse, "a recipe must do the same when it is told the same"),

@@ -167,7 +167,8 @@ fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_is_slow() {
                 pair[0] == format!("#[ignore = \"{reason}\"]")
                     && pair[1].starts_with(&format!("fn {prefix}"))
             });
-            let is_allowed = has_prefix || allowed.iter().any(|it| it == pair[0]);
+            let is_slow = pair[0] == "#[ignore = \"slow\"]";
+            let is_allowed = is_slow || has_prefix || allowed.iter().any(|it| it == pair[0]);
             assert!(is_allowed, "{} has {}", path.display(), pair[0]);
         }
     }

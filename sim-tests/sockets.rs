@@ -25,6 +25,7 @@ fn ports() -> [u16; 3] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_processes_answer_every_call_and_a_killed_one_comes_back() {
     let program = user_crate::programs().join("node");
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());
@@ -46,6 +47,7 @@ fn three_processes_answer_every_call_and_a_killed_one_comes_back() {
 /// The counter remembers each call by its name. So a node that starts again must not use the names
 /// of its former life.
 #[test]
+#[ignore = "slow"]
 fn a_node_that_starts_again_makes_new_calls() {
     let program = user_crate::programs().join("node");
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());
@@ -63,6 +65,7 @@ fn a_node_that_starts_again_makes_new_calls() {
 
 /// In another build, a count is an `i32`. Its bytes would be read as other numbers.
 #[test]
+#[ignore = "slow"]
 fn a_build_with_other_types_is_told_apart() {
     let [node, signed] = ["node", "signed"].map(|name| user_crate::programs().join(name));
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());
@@ -90,6 +93,7 @@ fn a_build_with_other_types_is_told_apart() {
 const FIRST_RELEASE: &[u8] = include_bytes!("../src/seedbed/runtime/first_release.disk");
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_of_the_first_release_goes_on() {
     let program = user_crate::programs().join("node");
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());

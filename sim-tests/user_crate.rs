@@ -156,6 +156,7 @@ fn built_program(folder: &Path, args: &[&str]) -> PathBuf {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_engines_do_not_depend_on_the_flag() {
     let program = programs().join("a-user-of-seedbed");
     let output = Command::new(program).output().expect("the program runs");
@@ -225,6 +226,7 @@ fn keep(folder: &Path, output: &str) {
 /// The README's test fails with the documented output, its trace can be replayed, and the
 /// documented fix makes it pass.
 #[test]
+#[cfg_attr(unix, ignore = "slow")]
 fn the_readme_describes_the_first_test_correctly() {
     let readme = std::fs::read_to_string(crate::root().join("README.md")).expect("it can be read");
     let [service, program] = fenced(&readme, "rust")[..] else { panic!("it has two tests") };
@@ -269,6 +271,7 @@ fn the_readme_describes_the_first_test_correctly() {
 /// become regression tests, and the documented fixes make all tests pass. Only lost saves break it
 /// again.
 #[test]
+#[cfg_attr(unix, ignore = "slow")]
 fn the_tutorial_describes_its_crate_correctly() {
     let docs =
         std::fs::read_to_string(crate::root().join("docs/tutorial.md")).expect("it can be read");

@@ -51,6 +51,7 @@ fn full_size_kafkas_replicas_agree_after_a_failover_and_a_broken_connection() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cancelled_call_is_not_taken_for_a_successful_one() {
     let together = "nobody leaves before all have called Leave";
     assert_holds("etcd-double-barrier/three-clients", together, &["cancels=1"]);

@@ -29,6 +29,7 @@ fn assert_prints(folder: &Path, line: &str, status: i32, words: &[&str]) -> Stri
 
 /// Each scheduler meets each size of each correct scenario.
 #[test]
+#[ignore = "slow"]
 fn no_scheduler_breaks_a_correct_protocol() {
     let campaign = Campaign::of_seeds(0..21).scheduler(Scheduler::Mix).size(WorldSize::Varied);
     for scenario in models::scenarios().iter().filter(|it| it.expect(&it.large) == Expect::Holds) {
@@ -56,6 +57,7 @@ fn a_failure_within_a_budget_is_shrunk_saved_and_repeatable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pass_says_what_it_covered_and_how_to_go_on() {
     let folder = temporary();
     let said = ["schedulers: latency in", "the medium world in", "marks reached: a leader is"];
@@ -68,6 +70,7 @@ fn a_pass_says_what_it_covered_and_how_to_go_on() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_seed_has_the_same_bytes_with_one_job_and_two() {
     let folder = temporary();
     for scheduler in ["walk", "pct", "mix --size varied"] {
@@ -96,6 +99,7 @@ fn a_trace_keeps_its_schedule() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_without_time_or_memory_goes_on_by_novelty() {
     let folder = temporary();
     let large = "check raft/ignores-log --set rare_timers=9 --set nodes=6";

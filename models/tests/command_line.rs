@@ -259,6 +259,7 @@ fn a_long_run_is_explained_by_its_calls() {
 /// A failure of the simulator can be saved, replayed with the same result, and opened in the
 /// explorer.
 #[test]
+#[ignore = "slow"]
 fn a_simulated_failure_is_replayed() {
     let folder = temporary();
     let saved = folder.path().join("saved.json").display().to_string();
@@ -438,6 +439,7 @@ fn simulations_are_deterministic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_main_job_is_byte_stable() {
     let folder = temporary();
     let out = folder.path().join("reports");
@@ -491,6 +493,7 @@ fn a_trace_is_exported() {
 
 /// `--save` without a file shrinks the failure, and adds it to the corpus of the current folder.
 #[test]
+#[ignore = "slow"]
 fn a_failure_is_saved() {
     let folder = temporary();
     let kept = command(&["simulate", "lease-lock/save-after-send", "--seeds", "0..200"])

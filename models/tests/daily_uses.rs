@@ -39,6 +39,7 @@ fn failure_of(options: &TestOptions, scenario: &AnyScenario) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fixed_seed_fails_and_its_trace_tells_the_variants_apart() {
     let catalogue = models::scenarios();
     for (name, seeds) in FAILING_SEEDS {

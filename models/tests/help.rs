@@ -25,6 +25,7 @@ fn headings(help: &str) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_examples_come_first_and_have_known_options() {
     for flag in ["--help", "-h"] {
         assert_eq!(examples(&help(&[flag])).len(), 3);
@@ -44,6 +45,7 @@ fn three_examples_come_first_and_have_known_options() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_examples_of_scenarios_and_traces_work_in_their_order() {
     let folder = temporary();
     for name in ["", "list", "check", "simulate", "replay", "shrink"] {

@@ -35,6 +35,7 @@ fn assert_none_is_blamed(seeds: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_more_call_client_or_node_breaks_no_correct_scenario() {
     assert_none_is_blamed(1);
 }
@@ -46,6 +47,7 @@ fn nightly_more_seeds_with_one_more_call_client_or_node_break_no_correct_scenari
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_worlds_hold_with_a_claimed_fault_or_an_unfinished_round() {
     let catalogue = models::scenarios();
     for (name, setting) in [

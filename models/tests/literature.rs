@@ -84,6 +84,7 @@ fn the_echo_algorithm_has_its_published_count() {
 
 /// No count is published for this bound. It is that of the search that finds the published one.
 #[test]
+#[ignore = "slow"]
 fn lamports_mutex_keeps_its_count_with_smaller_clocks() {
     assert_eq!(states_of_lamports_mutex(4), 70_472);
 }

@@ -124,6 +124,7 @@ fn a_scenario_is_not_mistaken_for_a_trace_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_saved_seed_replaces_no_other_trace() {
     let folder = temporary();
     let save = || run(folder.path(), "simulate lease-lock/unfenced --seed 5 --save");

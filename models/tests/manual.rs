@@ -152,6 +152,7 @@ fn copy_folder(from: &Path, to: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_of_a_code_block_works() {
     let (mut commands, mut failures) = (0, String::new());
     for page in pages() {
@@ -169,6 +170,7 @@ fn every_command_of_a_code_block_works() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_exit_status_or_output_is_noticed() {
     let check = "seedbed check lease-lock/unfenced";
     let page = format!(

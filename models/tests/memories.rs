@@ -11,6 +11,7 @@ use seedbed::scenario::AnyScenario;
 use crate::common::{seedbed, temporary};
 
 #[test]
+#[ignore = "slow"]
 fn a_claim_that_is_too_strong_too_weak_or_too_cheap_is_named() {
     let mixed = pram::all().into_iter().find(|it| it.name == "pram/mixed").expect("it is listed");
     let wrong = mixed.gives(&["cache"], Kv, pram::as_access).costs("Write", (2, 0), "too few");

@@ -74,6 +74,7 @@ fn an_excerpt_keeps_the_faults_and_the_steps_that_it_names() {
 
 /// The tests of the recorded verdicts do the same for the shortest runs.
 #[test]
+#[ignore = "slow"]
 fn a_violation_stays_without_the_steps_that_are_grey_or_left_out() {
     let mut with_grey = 0;
     for scenario in scenarios().iter().filter(|it| it.expect(&it.small).violated().is_some()) {

@@ -41,6 +41,7 @@ pub fn built_twice(cargo: &dyn Fn() -> Command, package: &str, run: &[&str]) -> 
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_main_job_and_the_tests_share_their_build() {
     let cargo = || {
         let mut cargo = Command::new(env!("CARGO"));

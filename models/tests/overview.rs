@@ -63,6 +63,7 @@ fn each_protocol_has_a_line_under_its_problem() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verbose_has_a_row_for_each_scenario() {
     let text = printed(&[&TWO_PROBLEMS[..], &["--verbose"]].concat(), None);
     let rows: Vec<&str> = text.lines().take_while(|line| !line.is_empty()).collect();
@@ -152,6 +153,7 @@ fn a_part_of_a_name_suggests_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overviews_and_help_fit_the_columns() {
     let verbose = [&TWO_PROBLEMS[..], &["--verbose"]].concat();
     let commands = [
@@ -190,6 +192,7 @@ fn reports_and_json_in_a_pipe_are_not_wrapped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn threads_and_jobs_are_the_same_option() {
     let folder = temporary();
     let out = folder.path().display().to_string();

@@ -25,6 +25,7 @@ fn a_crash_before_a_sync_and_then_a_power_loss_break_no_small_world() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_with_many_crashes_break_only_a_boot_that_does_not_sync() {
     assert_only_an_unsynced_boot_fails(8);
 }

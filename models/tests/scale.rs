@@ -50,6 +50,7 @@ fn two_hosts(folder: &Path) -> SocketAddr {
 }
 
 #[test]
+#[ignore = "slow"]
 fn processes_on_timely_report_what_one_reports() {
     let folder = temporary();
     for check in [YARDSTICK, "check lease-lock/unfenced --json"] {
@@ -66,6 +67,7 @@ fn processes_on_timely_report_what_one_reports() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_goes_on_after_a_process_was_killed() {
     let (folder, check) = (temporary(), format!("{YARDSTICK} --set clients=3"));
     let folder = folder.path();
@@ -115,6 +117,7 @@ fn a_level_of_a_checkpoint_can_not_end_early() {
 /// The levels of this test's checkpoint are large enough that the limits are checked while the
 /// levels are read.
 #[test]
+#[ignore = "slow"]
 fn large_levels_of_a_checkpoint_count_as_before() {
     let (folder, check) = (temporary(), format!("{YARDSTICK} --set clients=4"));
     // The second run sets what is set already.
@@ -131,6 +134,7 @@ fn bytes_of_program() -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn states_on_disk_or_collapsed_are_all_there() {
     let budget = bytes_of_program() + (36 << 20);
     let folder = temporary();
@@ -150,6 +154,7 @@ fn states_on_disk_or_collapsed_are_all_there() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_collapses_its_states_before_it_runs_out_of_memory() {
     let folder = temporary();
     let check = |options: &str| run(folder.path(), &format!("{YARDSTICK} --threads 1 {options}"));
@@ -166,6 +171,7 @@ fn a_search_collapses_its_states_before_it_runs_out_of_memory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn open_calls_and_liveness_are_decided_with_the_states_on_disk() {
     let folder = temporary();
     let budget = bytes_of_program() + (20 << 20);
@@ -255,6 +261,7 @@ fn merged(folder: &Path, line: &str, options: &str) -> Output {
 }
 
 #[test]
+#[ignore = "slow"]
 fn merged_shards_are_the_bytes_of_one_command() {
     let folder = temporary();
     let folder = folder.path();

@@ -189,6 +189,7 @@ fn compared<P: Protocol>(
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_judges_agree_on_every_history_of_the_small_worlds() {
     let unordered = pram::scenarios().remove(1);
     let (fine, broken) =

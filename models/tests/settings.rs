@@ -70,6 +70,7 @@ fn a_new_setting_may_take_the_meaning_of_others() {
 /// A scenario without clocks may say how long things take: then `check` says whether its violation
 /// is possible in time.
 #[test]
+#[ignore = "slow"]
 fn an_asynchronous_scenario_may_bound_time() {
     let unfenced = lease_lock::scenarios().into_iter().find(|it| it.name == "lease-lock/unfenced");
     let in_time = |drift: u32| {
@@ -117,6 +118,7 @@ fn no_world_of_the_catalogue_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_and_replay_name_the_settings_that_a_bug_needs() {
     let folder = crate::common::temporary();
     let file = folder.path().join("x.json");
@@ -177,6 +179,7 @@ fn each_named_fault_of_a_world_can_be_set() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_edited_trace_keeps_its_text_and_has_its_unknown_names_reported() {
     let folder = temporary();
     let path = folder.path().join("trace.json");

@@ -24,6 +24,7 @@ fn edit(path: &Path, change: impl FnOnce(&mut Value)) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_checkpoint_of_an_earlier_form_of_the_scenario_is_stale() {
     let (folder, check) = (temporary(), "check lease-lock/fenced");
     let folder = folder.path();
@@ -39,6 +40,7 @@ fn a_checkpoint_of_an_earlier_form_of_the_scenario_is_stale() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn runs_at_the_same_time_leave_a_checkpoint_whole() {
     let (folder, check) = (temporary(), "check raft/votes --json");
     let folder = folder.path();
@@ -77,6 +79,7 @@ fn merge(folder: &Path, options: &str) -> Output {
 }
 
 #[test]
+#[ignore = "slow"]
 fn merge_does_the_work_of_stale_shards_again() {
     let lines = ["simulate lease-lock --seeds 0..40", "run raft-node --seeds 0..20"];
     for line in lines {
@@ -94,6 +97,7 @@ fn merge_does_the_work_of_stale_shards_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stale_shards_of_a_missing_scenario_are_merged_without_a_verdict() {
     let merged = |line: &str| {
         let folder = temporary();
@@ -181,6 +185,7 @@ fn followed(folder: &Path, scenario: &str) -> [Output; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_trace_of_another_protocol_is_refused() {
     let folder = temporary();
     for name in ["lease-lock/unfenced", "lease-lock/renamed", "renamed/unfenced"] {

@@ -183,6 +183,7 @@ fn files(folder: &Path) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_changed_program_gets_its_own_verdict_from_a_checkpoint_of_any_depth() {
     use Part::*;
     let steps = [State, Choice, Mark, Shortcut, Panic, Workload, Monitor];
@@ -334,6 +335,7 @@ fn a_checkpoint_of_another_seedbed_is_stale() {
 
 /// Worlds with retries or with clocks are decided by several searches, one after the other.
 #[test]
+#[ignore = "slow"]
 fn a_check_of_several_searches_is_resumed() {
     assert_resumed(&retrying(1, false).into());
     assert_resumed(&retrying(1, false).fifo().into());

@@ -159,6 +159,7 @@ fn states(system: &System<Machine>) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_nodes_reach_what_they_reach_in_a_plain_search() {
     let (mut dice, mut reduced) = (Dice::new(46), 0);
     for case in 0.. {

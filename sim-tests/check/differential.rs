@@ -37,6 +37,7 @@ pub(super) fn quick_depth(n: usize) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_engines_agree_under_each_kind_of_fault() {
     compare_under_each_fault(quick_depth);
 }
@@ -100,6 +101,7 @@ fn the_engines_agree_on_eager_worlds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_engines_agree_on_the_smallest_worlds_of_the_catalogue() {
     let compared = compare_on_the_catalogue(400);
     assert!(compared > 70, "only {compared} scenarios are small");

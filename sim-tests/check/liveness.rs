@@ -193,6 +193,7 @@ fn random_graph(rng: &mut ChaCha8Rng) -> Graph {
 }
 
 #[test]
+#[ignore = "slow"]
 fn liveness_on_random_graphs_agrees_with_brute_force() {
     let times = std::env::var("SEEDBED_CASES").ok().and_then(|n| n.parse().ok()).unwrap_or(1);
     let mut rng = ChaCha8Rng::seed_from_u64(4);

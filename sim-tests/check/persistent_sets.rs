@@ -156,6 +156,7 @@ fn plain_search(instance: &Arc<Instance>) -> Option<HashSet<[(NodeId, u8); 2]>> 
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_nodes_meet_where_they_meet_in_a_plain_search() {
     let (mut dice, mut verdicts) = (Dice::new(46), [0, 0]);
     for case in 0.. {

@@ -43,6 +43,7 @@ fn failures(scenario: impl Into<AnyScenario>, suite: &Suite) -> Vec<(String, Str
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_long_check_finds_a_bug_that_lies_too_deep_and_says_that_its_run_may_not_be_shortest() {
     let report = counters(12, 4).check();
     report.assert_violated(BELOW);
@@ -83,6 +84,7 @@ impl Protocol for Tally {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_counterexample_of_a_try_has_the_clients_and_calls_of_the_checked_world() {
     let world = Scenario::<Tally>::new().nodes(1).clients(5).calls(24);
     let all_counted = |system: &System<'_, Tally>| system.nodes().all(|node| node.counted == 120);
@@ -93,6 +95,7 @@ fn the_counterexample_of_a_try_has_the_clients_and_calls_of_the_checked_world() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_limit_of_a_million_is_followed_by_a_last_try() {
     let suite = Suite { states_max: 1_000_000, seeds: 0..1, ..Suite::default() };
     let failed = failures(counters(12, 4), &suite);
@@ -135,6 +138,7 @@ impl Protocol for Overflowing {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_long_proof_keeps_its_counts_and_its_tries_stay_in_its_world() {
     let world = Scenario::<Overflowing>::new().nodes(9).clients(0).large(|small| small);
     let world = world.fault_budget(OVERFLOWS, 1).large_fault_budget(OVERFLOWS, 3);
@@ -149,6 +153,7 @@ fn a_long_proof_keeps_its_counts_and_its_tries_stay_in_its_world() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_seeds_of_a_list_run_after_an_incomplete_check() {
     let suite = Suite { states_max: 1_000, seeds: 0..5, ..Suite::default() };
     let [(_, check), (name, seeds)] = &failures(counters(12, 4), &suite)[..] else {

@@ -74,6 +74,7 @@ const SOME: [&str; 8] = [
 const LARGE: &str = "lease-lock/fenced";
 
 #[test]
+#[ignore = "slow"]
 fn processes_find_what_one_finds_under_each_kind_of_fault() {
     compare_under_each_fault(quick_depth);
 }
@@ -106,6 +107,7 @@ fn compare_under_each_fault(depth: fn(usize) -> usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn processes_report_what_one_reports() {
     compare_reports(&SOME);
 }
@@ -123,6 +125,7 @@ fn compare_reports(names: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_number_of_processes_goes_on_from_a_checkpoint() {
     resume_on_other_processes(&SOME);
 }

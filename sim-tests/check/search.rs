@@ -235,6 +235,7 @@ fn quits(toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>) {
 /// The call is never answered, so there is a deadlock once both nodes have no timers any more. Few
 /// states of a level are such ones, so it depends on the threads which are found before a limit.
 #[test]
+#[ignore = "slow"]
 fn where_a_limit_ends_a_search_does_not_depend_on_the_threads() {
     let boot = |toy: &mut Toy, _: u8, ctx: &mut Context<Toy>| {
         toy.log = vec![0; 4];

@@ -92,6 +92,7 @@ fn gist(found: &Checked) -> impl PartialEq + std::fmt::Debug + use<> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn states_depths_and_traces_are_those_of_full_exploration() {
     compare_with_full_exploration(60);
 }

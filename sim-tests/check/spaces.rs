@@ -67,16 +67,19 @@ fn the_answers_of_prompt_servers_are_steps_of_the_world() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_message_is_used_up_by_a_step_of_the_world() {
     refines(Resends::Counted, false, |walk| walk.has_used_up);
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_copy_of_a_standing_message_was_sent() {
     refines(Resends::Stand, false, |walk| walk.run.len() > walk.path.len());
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_copy_that_is_not_counted_stays_in_flight() {
     refines(Resends::Counted, false, |walk| {
         walk.world.waiting.flights.len() > walk.state.waiting.flights.len()

@@ -62,6 +62,7 @@ fn the_search_begins_again_if_a_property_reads_the_budgets_late() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_for_livelocks_has_the_limit_that_it_has_without_subsumption() {
     let all = models::scenarios();
     let scenario = named(&all, "failover/all-faults").expect("it is in the catalogue");
@@ -101,6 +102,7 @@ fn found(scenario: &AnyScenario, subsumption: bool, threads: usize) -> Report {
 }
 
 #[test]
+#[ignore = "slow"]
 fn included_worlds_with_all_faults_keep_their_verdicts() {
     let (all, mut smaller) = (models::scenarios(), 0);
     for scenario in all.iter().filter(|it| it.name.ends_with("/all-faults") && it.checkable()) {

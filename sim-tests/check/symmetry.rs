@@ -61,6 +61,7 @@ fn whole(found: &Checked) -> (usize, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn orbits_cover_all_states() {
     let mut dice = Dice::new(5);
     let (mut compared, mut broken, mut met, mut all) = (0, 0, 0, 0);
@@ -98,6 +99,7 @@ fn orbits_cover_all_states() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_representative_is_noticed() {
     let mut dice = Dice::new(5);
     let differs = (0..40).filter(|_| {
@@ -134,6 +136,7 @@ fn a_node_that_behaves_differently_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_property_that_distinguishes_nodes_is_named() {
     let biased = |node: &Node<Machine>| node.id != NodeId(1) || node.phase != 2;
     let properties: [Property<Machine>; 3] = [

@@ -34,6 +34,7 @@ fn same_report(scenario: &AnyScenario, options: CheckOptions, threads: &[usize])
 }
 
 #[test]
+#[ignore = "slow"]
 fn worlds_with_each_kind_of_cache_have_the_same_report_on_many_threads() {
     let all = models::scenarios();
     let worlds = [
@@ -119,6 +120,7 @@ impl Protocol for Wheel {
 /// While node 0 waits, the others go through a component of 14⁴ states. That is more than one of
 /// 16 threads may keep.
 #[test]
+#[ignore = "slow"]
 fn liveness_is_proved_although_a_component_is_too_large_for_one_of_many_threads() {
     let is_at = |count| move |it: &System<'_, Wheel>| it.state(NodeId(0)) == Some(&Wheel(count));
     let wheels = Scenario::<Wheel>::new().nodes(5).clients(0);

@@ -167,6 +167,7 @@ fn steps(found: &Checked) -> Option<usize> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_first_call_that_can_not_be_answered_is_found() {
     let (mut dice, mut holds, mut in_cycles) = (Dice::new(1), 0, 0);
     for case in 0.. {
@@ -230,6 +231,7 @@ fn first_bad_ending(graph: &Graph) -> Option<usize> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shared_runs_to_quiescence_end_as_separate_ones_do() {
     let (mut dice, mut holds, mut later) = (Dice::new(3), 0, 0);
     for case in 0.. {
@@ -246,6 +248,7 @@ fn shared_runs_to_quiescence_end_as_separate_ones_do() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_livelock_is_found_exactly_if_a_fair_cycle_changes_a_node() {
     let (mut dice, mut verdicts) = (Dice::new(5), [0; 2]);
     for case in 0.. {

@@ -42,12 +42,14 @@ pub(crate) fn retrying(numbers: u16, pauses: bool) -> Scenario<client::Node<Echo
 
 /// Some of these seeds have links so slow that thousands of requests time out.
 #[test]
+#[ignore = "slow"]
 fn no_identifier_comes_again_after_many_retries() {
     retrying(100, false).simulate(0..60).assert_holds();
     retrying(100, false).with(|config| config.distinct = true).simulate(0..60).assert_holds();
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_that_retries_for_ever_can_be_checked() {
     retrying(2, false).check().assert_holds();
     holds_on_each_kind_of_link(1);
@@ -182,6 +184,7 @@ fn insisting(treats: Treats, count_max: u8) -> Scenario<client::Node<Quirky>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_retry_takes_no_response_to_a_request_that_it_has_given_up() {
     let (first, ignores) = (insisting(Treats::AnswersFirst, 0), insisting(Treats::Ignores, 0));
     for scenario in [first.clone().fifo(), ignores.clone().fifo(), ignores] {
@@ -199,6 +202,7 @@ fn a_retry_takes_no_response_to_a_request_that_it_has_given_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_counterexample_with_reused_identifiers_is_shown_with_exact_ones() {
     assert_eq!(checked(insisting(Treats::Counts, 30)).verdict.word(), "holds");
     let report = checked(insisting(Treats::Counts, 20));

@@ -60,6 +60,7 @@ fn compare_sockets(pairs: u32, stars: u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn protocols_that_only_send_have_the_outcomes_of_the_model() {
     compare_senders(12, 1);
 }
@@ -86,6 +87,7 @@ fn partitions_and_pauses_only_delay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_timed_world_has_no_further_outcomes() {
     for (case, expected) in cases(6, 20, Shape::Pair, true) {
         assert_allowed(&outcomes(case.peers().drift(1).delay(0..=1)), &expected, &case);

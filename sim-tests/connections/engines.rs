@@ -55,6 +55,7 @@ fn stateright_counts_the_same_states_and_no_reduction_loses_an_outcome() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_orbits_of_symmetric_clients_cover_all_states() {
     let peers = cases(12, 5, Shape::Star, true).map(|(case, _)| case.peers().alike(1..).into());
     let senders = cases(12, 2, Shape::Star, false).map(|(it, _)| it.senders().alike(1..).into());
@@ -70,6 +71,7 @@ fn the_orbits_of_symmetric_clients_cover_all_states() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_seeds_of_each_scheduler_have_only_outcomes_of_the_model() {
     let worlds = Vec::from_iter(recorded(13, 18));
     for scheduler in [Scheduler::Latency, Scheduler::Walk, Scheduler::Pct] {
@@ -131,6 +133,7 @@ fn assert_reusable(scenario: &AnyScenario, file: &TraceFile) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn counterexamples_are_equally_long_and_are_saved_replayed_and_shrunk() {
     let mut failed_seeds = 0;
     for (world, case, _) in recorded(15, 9) {

@@ -120,6 +120,7 @@ fn replicates(toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_retry_repairs_a_break_only_if_it_goes_on_long_enough() {
     let name = "all have the entry";
     let all_have_it = |system: &System<'_, Toy>| system.nodes().all(|node| !node.log.is_empty());

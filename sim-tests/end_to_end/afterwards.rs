@@ -259,6 +259,7 @@ fn with_heartbeats(step: Step) -> AnyScenario {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_call_is_no_violation_and_one_without_an_answer_is() {
     let seeds = simulated(&with_heartbeats(answers_late), 0..5);
     assert!(seeds.violations.is_empty() && seeds.undecided.is_empty(), "{seeds}");

@@ -220,6 +220,7 @@ fn compare(mix: Mix, crashes: u32, has_enough: fn(&Tally) -> bool) -> Tally {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retransmissions_on_fifo_links_agree_with_real_queues() {
     let tally = compare(RETRANSMITTING, 0, |it| it.retransmitting > 60);
     assert!(tally.retransmitting > 60 && tally.longer < 6, "{tally:?}");

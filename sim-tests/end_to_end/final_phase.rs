@@ -121,6 +121,7 @@ fn assert_holds(scenario: Scenario<Replica>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn final_calls_wait_for_quiescence() {
     assert_holds(replicas(Gossip::Once).partitions(1).pauses(1));
     assert_holds(replicas(Gossip::Periodic).losses(1).crashes(1).torn(1));

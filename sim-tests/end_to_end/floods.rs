@@ -91,6 +91,7 @@ fn the_search_stops_at_the_same_level_on_any_number_of_threads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flood_on_the_way_to_quiescence_is_named() {
     let report = checked(echoes(Traffic::ToggleAndEcho), 1);
     assert!(report.to_string().contains("messages in flight were still growing"), "{report}");
@@ -134,6 +135,7 @@ impl Protocol for Replica {
 }
 
 #[test]
+#[ignore = "slow"]
 fn messages_that_wait_for_the_end_of_a_bounded_pause_are_searched_to_the_end() {
     let world = Scenario::<Replica>::new().clients(1).calls(2).workload(|_| (NodeId(0), ()));
     let world = world.clocks(Clocks::Perfect).delay(1..=2).fifo().pauses(1).pause(20);

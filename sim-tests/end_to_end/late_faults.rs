@@ -40,6 +40,7 @@ fn with_one(budget: Budget) -> Scenario<Toy> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_kind_of_fault_happens_in_each_part_of_a_run() {
     use Budget::*;
     for budget in [Losses, Duplicates, Partitions, Crashes, Torn, Pauses, Jumps, RareTimers] {

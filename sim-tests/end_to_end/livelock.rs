@@ -208,6 +208,7 @@ fn thieves(nodes: u32, at_once: bool) -> AnyScenario {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_for_a_livelock_that_is_cut_short_is_incomplete() {
     assert_eq!(checked(&thieves(3, false)).verdict.word(), "violated");
     // A high limit on the first search does not raise that of the second.

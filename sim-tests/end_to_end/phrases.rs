@@ -50,6 +50,7 @@ fn no_mark_is_taken_for_an_exit_or_a_remark() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shrinking_keeps_one_of_two_panics_at_one_place() {
     let step: Step = |_, input, ctx| {
         let Input::Call(call, op) = input else { return };

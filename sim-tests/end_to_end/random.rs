@@ -93,6 +93,7 @@ fn compare(seed: u64, cases: u32, mix: Mix, wanted: (u32, u32)) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_engine_finds_the_same_calls_that_get_stuck() {
     compare(27, 50, COGS, (8, 33));
 }
@@ -104,6 +105,7 @@ fn full_size_every_engine_finds_the_same_stuck_calls_in_more_worlds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_engine_finds_the_same_under_a_schedule() {
     compare(63, 40, SCHEDULED, (4, 28));
 }

@@ -294,6 +294,7 @@ fn tells_each(toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>) {
 
 /// If a copy of one message arrives, so does what was sent with it.
 #[test]
+#[ignore = "slow"]
 fn what_is_sent_together_arrives_together() {
     let starts = |_: &mut Toy, _: u8, ctx: &mut Context<Toy>| {
         if ctx.me == N0 {

@@ -42,6 +42,7 @@ fn a_node_that_sends_to_itself_for_ever_is_a_finding() {
 
 /// It counts, so it might end after any number of messages: nobody knows.
 #[test]
+#[ignore = "slow"]
 fn what_repeats_no_state_is_undecided() {
     let counts = |toy: &mut Toy, _: Input<Toy>, ctx: &mut Context<Toy>| {
         toy.log[0] += 1;

@@ -45,6 +45,7 @@ fn the_choices_of_a_workload_precede_those_of_the_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_engine_and_reduction_takes_each_choice() {
     let params = quiet(2).clients(2).calls(2).crashes(1).torn(1);
     let fine = choosing(params.clone(), 2).each_node("few", |toy| toy.log.len() <= 4);

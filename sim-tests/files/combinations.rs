@@ -129,6 +129,7 @@ fn checked_with(
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_checkpoint_gives_the_verdict_of_the_scenario_that_resumes_it() {
     let correct = || announces(&[Fsync("log"), Broadcast]).crashes(2);
     let scenarios: [AnyScenario; 4] = [

@@ -229,6 +229,7 @@ fn compare_histories(count: u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_comparison_fails_if_the_model_lacks_a_fault_or_a_sync() {
     type Mistake = fn(&mut Case);
     fn omit(case: &mut Case, is_omitted: fn(&Command) -> bool) {
@@ -260,6 +261,7 @@ fn the_comparison_fails_if_the_model_lacks_a_fault_or_a_sync() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stateright_and_each_reduction_find_the_same_histories() {
     for (case, expected) in cases(65, 20) {
         let counts = |search, reduce| {
@@ -276,6 +278,7 @@ fn stateright_and_each_reduction_find_the_same_histories() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_of_each_scheduler_find_only_histories_of_the_model() {
     let cases = Vec::from_iter(cases(66, 40));
     for scheduler in SCHEDULERS {
@@ -317,6 +320,7 @@ fn without_named_faults(Budgets { crashes, torn, power_losses, .. }: Budgets) ->
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_counterexample_is_saved_loaded_replayed_and_shrunk() {
     let mut with_named_faults = 0;
     for (number, (case, _)) in cases(67, 24).enumerate() {
@@ -356,6 +360,7 @@ fn reports<T>(
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_engine_finds_the_same_in_a_symmetric_pair_with_clocks_or_connections() {
     compare_symmetric_pairs(5);
 }

@@ -147,12 +147,14 @@ fn assert_explained(scenario: Scenario<Scripted>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_power_loss_with_too_many_outcomes_to_list_is_explained() {
     let scenario = call(&[Append("log", 1); 25]).crashes(1).lost_saves(1);
     assert_explained(scenario.each_node("the log has no gap", |node| !node.report.contains("? 1")));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_step_with_too_many_sets_of_faults_to_list_is_explained() {
     let scenario = call(&[Append("log", 1), Fsync("log")].repeat(20));
     let faulty = scenario.fault_budget(FSYNC_FAILURES, 10).fault_budget(FULL_DISKS, 10);

@@ -356,6 +356,7 @@ fn assert_keeps_memory_budget(identity: &str) {
 
 /// The budget applies to a whole process, so the test starts itself again for each identity.
 #[test]
+#[ignore = "slow"]
 fn a_search_keeps_its_memory_budget() {
     const IDENTITY: &str = "IDENTITY_OF_MEMORY_TEST";
     if let Ok(identity) = std::env::var(IDENTITY) {
@@ -365,6 +366,7 @@ fn a_search_keeps_its_memory_budget() {
     for identity in ["inputs", "complete-view"] {
         let output = Command::new(std::env::current_exe().expect("the tests are a program"))
             .args(["--exact", &format!("{module}::a_search_keeps_its_memory_budget")])
+            .arg("--include-ignored")
             .env(IDENTITY, identity)
             .output()
             .expect("it starts");

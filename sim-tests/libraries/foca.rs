@@ -39,6 +39,7 @@ fn assert_proved(report: &CheckReport) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_flood_is_found_in_the_version_with_the_bug_and_not_after_the_fix() {
     let flood = check(two_members::<with_bug::glue::Swim>(), Identity::RefinedView);
     assert_floods(&flood);

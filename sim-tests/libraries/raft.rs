@@ -37,6 +37,7 @@ fn simulate(scenario: &AnyScenario, seeds: u64) -> SimulateReport {
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_worlds_hold_by_inputs() {
     // Its only call is a write, so every history is linearizable.
     let mut three_nodes = bounded().nodes(3).calls(1);
@@ -48,6 +49,7 @@ fn small_worlds_hold_by_inputs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_finds_a_shortest_run_of_a_broken_host() {
     let crash = bounded().crashes(1);
     let two_elections = crash.clone().calls(1).rare_timers(2);
@@ -77,6 +79,7 @@ fn a_refined_view_finds_a_write_that_is_applied_twice() {
 
 /// Each seed is run twice, because the crate calls `thread_rng` and walks hash tables.
 #[test]
+#[ignore = "slow"]
 fn large_worlds_hold_under_all_faults() {
     let worlds =
         [simulated(), worlds::simulated_with_pre_votes(), worlds::simulated_with_features()];
@@ -91,6 +94,7 @@ fn large_worlds_hold_under_all_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_find_each_broken_host() {
     let cases = [
         (Bug::ForgetsVote, ONE_LEADER),

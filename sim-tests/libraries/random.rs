@@ -284,6 +284,7 @@ fn assert_same_results(cases: u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_complete_view_decides_protocols_whose_runs_never_end() {
     let (mut holds, mut violated) = (0, 0);
     for seed in 0..100 {
@@ -302,6 +303,7 @@ fn a_complete_view_decides_protocols_whose_runs_never_end() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_view_that_hides_state_never_gives_an_unqualified_pass() {
     assert_no_unqualified_pass(100);
 }

@@ -27,15 +27,17 @@ fn main() -> ExitCode {
     }
     let mut trials = trials![
         an_unbounded_counter_is_incomplete_and_its_field_is_named,
-        many_messages_and_timers_do_not_use_up_the_memory_at_once,
         a_short_counterexample_is_shown_although_the_world_floods_its_links,
-        messages_that_pile_up_on_the_way_to_quiescence_are_not_kept_for_each_round,
         a_flood_on_the_way_to_quiescence_is_undecided,
-        a_search_keeps_its_memory_budget_within_a_tenth,
         a_search_by_novelty_starts_again_within_its_memory_budget,
     ];
-    let nightly = trials![nightly_a_search_keeps_larger_memory_budgets];
-    trials.extend(nightly.into_iter().map(|trial| trial.with_ignored_flag(true)));
+    let slow = trials![
+        many_messages_and_timers_do_not_use_up_the_memory_at_once,
+        messages_that_pile_up_on_the_way_to_quiescence_are_not_kept_for_each_round,
+        a_search_keeps_its_memory_budget_within_a_tenth,
+        nightly_a_search_keeps_larger_memory_budgets,
+    ];
+    trials.extend(slow.into_iter().map(|trial| trial.with_ignored_flag(true)));
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
 }
 

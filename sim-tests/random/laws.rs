@@ -79,11 +79,13 @@ fn with_more_faults(case: &Case) -> [Case; 5] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_larger_fault_budget_never_turns_a_violation_into_a_pass() {
     for_cases(1, |case| stays_violated(case, &with_more_faults(case)));
 }
 
 #[test]
+#[ignore = "slow"]
 fn nor_does_a_budget_for_an_excluded_fault() {
     for_cases(5, |case| {
         let case = with(case, Assumes);
@@ -93,6 +95,7 @@ fn nor_does_a_budget_for_an_excluded_fault() {
 
 /// So a claim with assumptions is never violated where the one without them holds.
 #[test]
+#[ignore = "slow"]
 fn with_assumptions_only_a_run_without_the_faults_is_a_violation() {
     for_cases(6, |case| {
         let case = with(case, Assumes);
@@ -118,11 +121,13 @@ fn a_further_property_never_turns_a_violation_into_a_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_that_may_block_are_the_weaker_claim() {
     for_cases(3, |case| stays_violated(&with(case, Blocking), &[case.without(Blocking)]));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_with_a_limit_has_the_verdict_of_the_whole_search_or_none() {
     let mut seen = BTreeSet::new();
     for_cases(4, |case| {

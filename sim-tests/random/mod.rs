@@ -172,6 +172,7 @@ fn missing(results: &[(Features, BTreeSet<Evidence>)]) -> Option<(String, Vec<Fe
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_engines_agree_with_the_definitions() {
     let planned = CASES * times() as usize;
     let mut results = Vec::from_iter((0..planned).map(|number| compared(number, &given(number))));

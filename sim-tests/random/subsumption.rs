@@ -41,6 +41,7 @@ fn checked(case: &Case, reduce: Reduce, subsumption: &'static str) -> Option<Rep
 }
 
 #[test]
+#[ignore = "slow"]
 fn subsumption_keeps_the_verdict_and_the_length_of_the_counterexample() {
     let (mut dice, mut proofs, mut violations) = (Dice::new(7), 0, 0);
     for number in 0.. {

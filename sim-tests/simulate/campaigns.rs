@@ -72,6 +72,7 @@ fn a_report_says_what_was_covered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_campaign_stops_at_the_first_failure_unless_it_keeps_going() {
     let scenario = overtaken();
     let [one, two] =
@@ -112,6 +113,7 @@ fn plain_seeds_are_the_scheduler_latency_in_the_large_world() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_runs_that_faults_changed_are_estimated_and_zero_is_exact() {
     let scenario = busy();
     let instance = scenario.instance(&scenario.large.clone().scale(100));

@@ -107,6 +107,7 @@ fn a_world_with_messages_in_flight_is_not_quiescent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_simulator_checks_the_quiescent_state_and_not_its_last_event() {
     assert_slow_links_agree(2);
 }

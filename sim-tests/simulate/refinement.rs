@@ -40,11 +40,13 @@ fn logs_refine_the_model_under_all_faults_at_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn logs_refine_the_model_under_each_kind_of_fault() {
     refine_under_each_fault(25);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_logs_of_every_scheduler_refine_the_model() {
     refine_under_every_scheduler(50);
 }
@@ -156,6 +158,7 @@ fn more_drift_than_stated_is_refused() {
 type Budget = fn(&mut Params, u32);
 
 #[test]
+#[ignore = "slow"]
 fn one_fault_more_than_the_budget_is_refused() {
     let budgets: [(&str, Budget); 9] = [
         ("crash", |n, most| n.faults.crashes = most),

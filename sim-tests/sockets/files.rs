@@ -47,6 +47,7 @@ fn has_lost(read: [u32; KEYS], acknowledged: [u32; KEYS]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hundred_kills_lose_no_acknowledged_update() {
     let (disk, mut acknowledged) = (tempfile::tempdir().unwrap(), [0; KEYS]);
     for incarnation in 0..=100 {

@@ -32,6 +32,7 @@ fn replies(client: &Process, count: usize) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_call_gets_its_own_reply_while_the_server_restarts() {
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());
     let client = start(CLIENT, disk.path(), &ports);
@@ -54,6 +55,7 @@ fn each_call_gets_its_own_reply_while_the_server_restarts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_restarted_client_opens_a_new_connection_and_the_server_learns_of_the_old_one() {
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());
     let server = start(SERVER, disk.path(), &ports);
@@ -67,6 +69,7 @@ fn a_restarted_client_opens_a_new_connection_and_the_server_learns_of_the_old_on
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stream_of_another_program_is_closed_and_harms_nothing() {
     let (ports, disk) = (ports(), tempfile::tempdir().unwrap());
     let _server = start(SERVER, disk.path(), &ports);

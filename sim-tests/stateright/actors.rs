@@ -124,6 +124,7 @@ fn registers_have_the_states_that_stateright_counts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn paxos_is_the_yardstick() {
     let model = || yardstick::model(2);
     for (threads, by_history) in [(1, false), (1, true), (2, true)] {

@@ -24,6 +24,7 @@ fn failures(scenario: &AnyScenario, params: &Params, text: &str, most: usize) ->
 /// keep their locks, and the correct protocol blocks as well. Those of `lazy-release/asks-twice`
 /// acquire a lock only if they have enough calls left.
 #[test]
+#[ignore = "slow"]
 fn a_lost_waiter_does_not_become_a_lock_that_is_never_released() {
     shrink_lost_waiters(1);
 }

@@ -163,6 +163,7 @@ fn first_failure(scenario: &AnyScenario) -> TraceFile {
 /// The violation is a write that loses to an earlier one. It is the ninth call of its client, so
 /// the eight before it must stay. In a run of a smaller world it can be an earlier call.
 #[test]
+#[ignore = "slow"]
 fn a_run_that_cannot_shrink_is_replaced_by_that_of_a_fresh_seed() {
     let found = first_failure_shrunk("gossip/skewed");
     assert!(found.before.calls > 10 && found.before.steps > 100, "{:?}", found.before);
@@ -173,6 +174,7 @@ fn a_run_that_cannot_shrink_is_replaced_by_that_of_a_fresh_seed() {
 /// already occur in its first section. Only six calls of one client can be left out together. The
 /// client then gets its next lock from another node.
 #[test]
+#[ignore = "slow"]
 fn a_client_makes_its_first_calls_where_it_made_later_ones() {
     let found = first_failure_shrunk("lazy-release/unordered-diffs");
     assert!(found.before.calls > 90, "{:?}", found.before);

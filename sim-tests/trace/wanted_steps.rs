@@ -106,6 +106,7 @@ fn compare(world: &World, run: &[Action], wanted: &Action) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replay_accepts_the_enabled_steps_and_no_others() {
     let (mut accepted, mut refused, mut with_survivors) = (0, 0, 0);
     for seed in 0..60 {

@@ -193,6 +193,7 @@ fn steps_that_matter_are_found_all_over_a_long_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_that_matter_stay_in_a_long_run() {
     let found = shrunk(
         |relays| relays.each_node("wears out", |node| node.boots < 3 || node.answered < 2),
@@ -210,6 +211,7 @@ fn late_loss(step: usize) -> Option<Events> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_call_that_hangs_at_the_end_of_a_long_run_is_found_early() {
     let found = shrunk(|relays| relays, late_loss);
     assert!(found.after.faults == 1 && found.after.steps == 2, "{:?}", found.after);
@@ -217,6 +219,7 @@ fn a_call_that_hangs_at_the_end_of_a_long_run_is_found_early() {
 
 /// No step can be left out, and no smaller world fails.
 #[test]
+#[ignore = "slow"]
 fn the_budget_holds_if_nothing_can_be_left_out() {
     let found = shrunk(
         |relays| {

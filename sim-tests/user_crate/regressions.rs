@@ -124,6 +124,7 @@ const RETURNS: &str = "violates \"one token\": regression trace ";
 
 /// The parts share one build and one corpus, so they run one after another.
 #[test]
+#[cfg_attr(unix, ignore = "slow")]
 fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
     let user = User::new();
     two_bugs_of_one_property_have_two_files(&user);

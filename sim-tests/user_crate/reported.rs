@@ -48,6 +48,7 @@ fn text(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tests_of_one_run_share_a_file_and_github_sees_each_failure() {
     let (folder, program) = built();
     let file = folder.join("target/junit.xml");

@@ -24,7 +24,7 @@ stateright checks no liveness property, so a scenario that also has one is marke
 
 The table has a scenario of each of the five consistency models, and the smallest scenario of each
 protocol with one of these guarantees. The nightly tests run all of these searches.
-`cargo test` runs those of the five models and those of up to 15,000 states. It repeats the others
+`.ci/run` runs those of the five models and those of up to 15,000 states. It repeats the others
 with the exact search.
 
 | guarantee | property | correct scenario | verdict | broken variant | verdict |

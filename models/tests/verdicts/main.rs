@@ -1,8 +1,9 @@
 //! What the models do, as text: the checker's verdicts in the file beside each model, and what some
 //! seeds do in `seeds.list`. The reports and the tables of protocols agree with them.
 //!
-//! `cargo test --test verdicts lease` tests what has this word in its name. `UPDATE=1` rewrites the
-//! texts, and adds new scenarios to them.
+//! `cargo test --test verdicts lease` tests what has this word in its name, and with
+//! `-- --include-ignored` also what is slow. `UPDATE=1` rewrites the texts, and adds new scenarios
+//! to them.
 
 mod by_stateright;
 mod claimed_faults;
@@ -18,6 +19,7 @@ mod recorded;
 mod reduction;
 mod seeds;
 mod single_faults;
+mod slow;
 mod tables;
 mod wording;
 
@@ -63,6 +65,11 @@ fn main() -> ExitCode {
                 Ok(())
             })
         };
+        if slow::is_slow(&name) {
+            // One test makes all searches of the file, so that CI makes none of them twice.
+            trials.push(slow::ignore_if_slow(trial(&name, test_file)));
+            continue;
+        }
         trials.push(trial(&name, large::test_file_quickly));
         if large::has_large_proof(&file) {
             trials.push(trial(&format!("full_size {name}"), test_file).with_ignored_flag(true));
@@ -87,7 +94,8 @@ fn main() -> ExitCode {
     // These read what was recorded above, and what those before them have written.
     let mut arguments = Arguments::from_args();
     arguments.test_threads = updates().then_some(1).or(arguments.test_threads);
-    libtest_mimic::run(&arguments, reports()).exit_if_failed();
+    let reports = reports().into_iter().map(slow::ignore_if_slow).collect();
+    libtest_mimic::run(&arguments, reports).exit_if_failed();
     conclusion.exit_code()
 }
 

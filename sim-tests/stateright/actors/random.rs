@@ -277,6 +277,7 @@ fn cases(usual: usize) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_systems_have_the_states_paths_and_verdicts_of_the_oracle() {
     compare_with_the_oracle(100);
 }

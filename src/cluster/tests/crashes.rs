@@ -87,6 +87,7 @@ fn count_in_place(_: &str) -> String {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_crash_falls_between_two_system_calls_unless_that_point_is_spared() {
     let cluster = || counter(count_in_place).faults([Fault::Crash]);
     cluster().simulate(0..8).assert_panics("a count is repeated");

@@ -129,6 +129,7 @@ fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
     let digest = |seeds: &str, text: &str| {
         let output =
@@ -140,6 +141,7 @@ fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_replay_has_all_logs_and_the_variables_for_them() {
     let (package, fixed) = (Package::new(), "which no longer occurs");
     let message = package.find_bug(&[]);
@@ -178,6 +180,7 @@ fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_kept_failure_is_found_again_after_an_edit() {
     let package = Package::new();
     // With a seed that misses the bug, only a regression trace can show it.

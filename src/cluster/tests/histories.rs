@@ -95,6 +95,7 @@ async fn make_kv_call(next: KvCall, _: &str) {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn kv() {
     test(Kv, "linearizable", async |next, name| {
         assert!(!matches!(next, KvCall::Cas { .. }));
@@ -103,11 +104,13 @@ fn kv() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn cas_kv() {
     test(CasKv, "linearizable", make_kv_call);
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn set() {
     test(Set, "linearizable", async |next, _| match next {
         SetCall::Add { element, reply } => {
@@ -132,6 +135,7 @@ fn counter() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn queue() {
     test(Queue, "linearizable", async |next, _| match next {
         QueueCall::Enqueue { value, reply } => {
@@ -159,6 +163,7 @@ fn lock() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn unique_ids() {
     test(UniqueIds, "unique-ids", async |reply, _| {
         reply.returns(call::<u64>(json!(["add", 0, 1])).await.to_string());

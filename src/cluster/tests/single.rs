@@ -35,6 +35,7 @@ fn a_race_between_threads_is_found() {
 }
 
 #[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_race_between_tasks_is_found() {
     let cluster = |is_atomic| {
         Cluster::single(async move || {

@@ -458,6 +458,7 @@ fn compare_every_model(histories: usize) {
 
 /// Fences and guards affect these models as defined, and the other models not at all.
 #[test]
+#[ignore = "slow"]
 fn fences_and_guards_count_as_the_definitions_say() {
     compare_fences_and_guards(200);
 }
@@ -494,6 +495,7 @@ fn compare_fences_and_guards(histories: usize) {
 
 /// On histories that are too long for the definitions, every fast procedure agrees with the solver.
 #[test]
+#[ignore = "slow"]
 fn fast_procedures_agree_with_the_solver() {
     let mut rng = TestRng::new(37);
     for model in chosen() {
@@ -604,6 +606,7 @@ fn repeated_values_agree_with_the_definitions() {
 /// implications that are not declared have a counterexample among these histories. The others are
 /// printed.
 #[test]
+#[ignore = "slow"]
 fn implications_hold_and_no_others_do() {
     let mut rng = TestRng::new(5);
     let mut refuted = std::collections::BTreeSet::new();

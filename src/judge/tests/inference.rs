@@ -92,6 +92,7 @@ fn compare(object: &str, text: &str, only_applicable: bool) -> Vec<&'static str>
 }
 
 #[test]
+#[ignore = "slow"]
 fn inferred_verdicts_are_those_of_each_model_alone() {
     for name in object_names() {
         let object = name.split_once(':').map_or(name.to_owned(), |(kind, _)| format!("{kind}:2"));

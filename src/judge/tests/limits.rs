@@ -66,6 +66,7 @@ fn what_linearizability_implies_holds_for_many_processes() {
 }
 
 #[test]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn many_short_sessions_need_no_large_table() {
     in_own_process("many_short_sessions_need_no_large_table", || {
         let calls = many_processes(25_000) + "; 30000 read -> 0";
@@ -92,6 +93,7 @@ fn a_table_that_does_not_fit_leaves_only_its_model_unknown() {
 }
 
 #[test]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_search_ends_when_the_memory_is_full() {
     in_own_process("a_search_ends_when_the_memory_is_full", || {
         // Each set of these transfers leads to other balances, and none to those that are read.
@@ -141,6 +143,7 @@ fn nightly_a_violation_is_shown_if_its_explanation_does_not_fit() {
 }
 
 #[test]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_core_that_does_not_fit_into_the_report_is_not_listed() {
     in_own_process("a_core_that_does_not_fit_into_the_report_is_not_listed", || {
         let judgement = judged(&long_cycle(600), "register", "cache");

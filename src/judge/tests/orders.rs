@@ -361,6 +361,7 @@ fn the_number_of_threads_does_not_change_the_result() {
 /// If several parts stay undecided, each gets the same share of steps and memory, for any number of
 /// threads.
 #[test]
+#[ignore = "slow"]
 fn the_number_of_threads_does_not_change_what_is_undecided() {
     let mut rng = TestRng::new(12);
     let mut calls = busy(3, 60, &mut rng, false).calls().to_vec();

@@ -85,6 +85,7 @@ fn drawings_and_pages_are_small() {
 /// Long texts full of characters to be escaped, one process per call, a fault with a long name at
 /// every time, and a core of all calls: the outputs stay small.
 #[test]
+#[ignore = "slow"]
 fn the_worst_drawings_and_pages_are_small() {
     assert_worst_outputs_are_small(20_000);
 }

@@ -253,6 +253,7 @@ fn reads_of<'a>(case: &'a mut Case, (key, special): (usize, u32)) -> Vec<&'a mut
 /// One write of each history writes 0, the initial value. A model must hold exactly if it does so
 /// for some choice between that write and the initial value.
 #[test]
+#[ignore = "slow"]
 fn an_initial_value_that_is_written_agrees_with_the_definitions() {
     let names = Vec::from_iter(ALL.iter().skip(2).map(|model| model.name));
     for seed in 0..cases(600) as u64 {

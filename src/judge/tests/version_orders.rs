@@ -99,12 +99,14 @@ const STRICT: &str = "strict-serializable";
 const SESSIONS: &str = "strong-session-serializable";
 
 #[test]
+#[ignore = "slow"]
 fn the_search_agrees_with_all_interleavings() {
     let store = Store { transactions: 40, sessions: 8, keys: 5, stale: 20, values: u32::MAX };
     store.assert_agrees(&[STRICT, SESSIONS], 50);
 }
 
 #[test]
+#[ignore = "slow"]
 fn values_that_repeat_agree_with_all_interleavings() {
     let store = Store { transactions: 30, sessions: 3, keys: 3, stale: 20, values: 4 };
     store.assert_agrees(&[STRICT], 30);

@@ -1,12 +1,12 @@
 //! Tests of `seedbed test`. This one executable is the test runner, the command and the node.
 
-/// Lists test functions, with their names.
+/// Lists test functions, with their names. Those that `slow.rs` names are ignored.
 macro_rules! trials {
     ($($test:ident),* $(,)?) => {
-        vec![$(libtest_mimic::Trial::test(stringify!($test), || {
+        vec![$(crate::slow::ignore_if_slow(libtest_mimic::Trial::test(stringify!($test), || {
             $test();
             Ok(())
-        })),*]
+        }))),*]
     };
 }
 
@@ -38,6 +38,7 @@ mod refinement;
 mod server_nodes;
 mod servers;
 mod skips;
+mod slow;
 mod steps;
 mod tasks;
 mod traces;

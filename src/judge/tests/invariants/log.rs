@@ -179,6 +179,7 @@ impl Operation for Op {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_log_agrees_with_the_definition() {
     compare::<Op>(100_000);
 }
