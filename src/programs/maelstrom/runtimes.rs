@@ -1,13 +1,15 @@
 //! Keeps language runtimes from carrying files from one run to the next.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The length to which the path of a node's cache is padded. The size of the environment decides
 /// addresses, on which a run may depend, and the temporary folder differs between machines.
-const PATH_LENGTH: usize = 256;
+/// On Windows, leading slashes would change the meaning of the path.
+const PATH_LENGTH: usize = if cfg!(unix) { 256 } else { 0 };
 
 /// The folders in which Deno keeps its downloads.
+#[cfg(unix)]
 const DOWNLOADS: [&str; 4] = ["deps", "npm", "registries", "remote"];
 
 /// Creates a node's own cache in the folder `cache`, unless that exists. Returns the environment
@@ -15,6 +17,7 @@ const DOWNLOADS: [&str; 4] = ["deps", "npm", "registries", "remote"];
 pub fn isolate(cache: &Path) -> io::Result<[(String, String); 2]> {
     if !cache.exists() {
         std::fs::create_dir(cache)?;
+        #[cfg(unix)]
         link_downloads_of_deno(cache)?;
     }
     let cache = std::path::absolute(cache)?.display().to_string();
@@ -28,14 +31,14 @@ pub fn isolate(cache: &Path) -> io::Result<[(String, String); 2]> {
 }
 
 /// Links the downloads of the user's Deno into `cache`, because a node has no network.
+#[cfg(unix)]
 fn link_downloads_of_deno(cache: &Path) -> io::Result<()> {
-    let within = |variable, path| Some(PathBuf::from(std::env::var_os(variable)?).join(path));
+    let within = |variable, path| Some(Path::new(&std::env::var_os(variable)?).join(path));
     let of_user = within("DENO_DIR", "")
         .or_else(|| within("XDG_CACHE_HOME", "deno"))
         .or_else(|| within("HOME", ".cache/deno"));
     for name in DOWNLOADS {
         if let Some(downloads) = of_user.as_ref().and_then(|it| it.join(name).canonicalize().ok()) {
-            #[cfg(unix)]
             std::os::unix::fs::symlink(downloads, cache.join(name))?;
         }
     }

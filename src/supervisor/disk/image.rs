@@ -30,5 +30,6 @@ pub struct Image {
     /// repetitions.
     pub signature: u64,
     /// The crash outcome of each operation that is not kept, by its serial number.
+    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
     pub(super) outcomes: BTreeMap<u64, CrashOutcome>,
 }
