@@ -2,6 +2,7 @@
 //! nothing for the command line, stateright or the runtime.
 
 use std::collections::BTreeSet;
+use std::path::{Path, is_separator};
 use std::process::Command;
 
 /// What a user depends on: how it is called here, and the arguments by which cargo finds it.
@@ -15,10 +16,14 @@ const USERS: [(&str, &[&str]); 4] = [
 /// The crates that only a user of the command line may get.
 const HEAVY: [&str; 6] = ["clap", "loom", "madsim", "signal-hook", "stateright", "tokio"];
 
+/// The platform whose packages are counted, wherever the tests run.
+const TARGET: &str = "x86_64-unknown-linux-gnu";
+
 /// The output of `cargo tree`, whose lines begin with this kind of prefix.
 fn tree(arguments: &[&str], prefix: &str) -> String {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--locked", "--prefix", prefix, "--format", "{p}"])
+        .args(["--target", TARGET])
         .args(arguments)
         .current_dir(crate::root())
         .output()
@@ -79,12 +84,14 @@ fn each_part_of_the_command_can_be_packaged_with_its_licence() {
     let root = format!("({}", crate::root().display());
     // The first line is `models` itself, on which no package depends.
     let folders = tree.lines().skip(1).filter_map(|line| line.split_once(&root)?.1.split_once(')'));
-    let folders = BTreeSet::from_iter(folders.map(|(folder, _)| folder.trim_start_matches('/')));
-    assert!(folders.contains("models/parts"), "{folders:?}");
+    let folders = BTreeSet::from_iter(
+        folders.map(|(folder, _)| Path::new(folder.trim_start_matches(is_separator))),
+    );
+    assert!(folders.contains(Path::new("models/parts")), "{folders:?}");
     for folder in folders {
         let manifest = std::fs::read_to_string(crate::root().join(folder).join("Cargo.toml"));
-        assert!(!manifest.expect("it is there").contains("\npublish = false"), "{folder}");
-        assert!(crate::root().join(folder).join("LICENSE").is_file(), "{folder}");
+        assert!(!manifest.expect("it is there").contains("\npublish = false"), "{folder:?}");
+        assert!(crate::root().join(folder).join("LICENSE").is_file(), "{folder:?}");
     }
     assert!(crate::root().join("models/LICENSE").is_file());
 }

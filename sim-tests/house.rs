@@ -201,9 +201,10 @@ fn unsafe_code_is_in_few_places() {
     let root = crate::root();
     let mut blocks = 0;
     for (path, text) in all_sources() {
-        let file = path.strip_prefix(root).expect("sources are in the package").display();
+        let file = path.strip_prefix(root).expect("sources are in the package");
         for line in lines_with(&text, &word) {
-            let allowed = UNSAFE.iter().any(|place| file.to_string().starts_with(place));
+            let allowed = UNSAFE.iter().any(|place| file.starts_with(place));
+            let file = file.display();
             assert!(allowed, "{file}:{}: only {UNSAFE:?} may have this word", line + 1);
             blocks += 1;
         }

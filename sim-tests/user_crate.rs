@@ -81,7 +81,7 @@ fn new_crate(name: &str, manifest: &str, files: &[(&str, &str)]) -> PathBuf {
         std::fs::remove_dir_all(&folder).expect("it is a folder of this test");
     }
     let root = crate::root();
-    let manifest = manifest.replace("SEEDBED", &root.display().to_string());
+    let manifest = manifest.replace("SEEDBED", &root.to_string_lossy().replace('\\', "\\\\"));
     // Crates with the same name would overwrite each other's binaries, because tests run in
     // parallel.
     let manifest = manifest.replace("NAME", name) + "\n" + profile();
@@ -225,6 +225,7 @@ fn keep(folder: &Path, output: &str) {
 
 /// The README's test fails with the documented output, its trace can be replayed, and the
 /// documented fix makes it pass.
+#[cfg_attr(not(unix), ignore = "needs Unix")]
 #[test]
 #[cfg_attr(unix, ignore = "slow")]
 fn the_readme_describes_the_first_test_correctly() {
@@ -270,6 +271,7 @@ fn the_readme_describes_the_first_test_correctly() {
 /// The list of scenarios in `docs/tutorial.md` fails twice with the documented output. Both traces
 /// become regression tests, and the documented fixes make all tests pass. Only lost saves break it
 /// again.
+#[cfg_attr(not(unix), ignore = "needs Unix")]
 #[test]
 #[cfg_attr(unix, ignore = "slow")]
 fn the_tutorial_describes_its_crate_correctly() {

@@ -139,6 +139,7 @@ fn bad_budgets_and_schedules_are_refused_by_name() {
         ("simulate abd/crashes --for 60", "`60` has no unit"),
         ("simulate abd/crashes --seeds 5..", "needs `--for`"),
         ("simulate abd/crashes --for 1s --runner madsim", "leave out `--for`"),
+        #[cfg(madsim)]
         ("simulate abd/crashes --set downtime=5 --runner madsim", "does not support downtime"),
         ("simulate abd/crashes --set downtime=5 --scheduler pct", "the scheduler `pct`"),
         ("simulate abd/crashes --set crash_stop=[n9]", "there is no node n9"),

@@ -3,6 +3,10 @@
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+#[cfg(unix)]
+use std::os::unix::fs::symlink;
+#[cfg(windows)]
+use std::os::windows::fs::symlink_file as symlink;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -57,6 +61,7 @@ fn bad_usage_is_refused() {
 }
 
 /// Standard output on a full disk: a one-line message, and exit status 2.
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn output_that_cannot_be_written_is_an_error() {
     let asked = [&["list"][..], &["list", "--json"], &["check", "abd/no-write-back"], &["--help"]];
@@ -121,10 +126,11 @@ fn an_unwritable_folder_is_refused_before_the_work() {
     let file = folder.path().join("file");
     std::fs::write(&file, "in the way").expect("a file");
     let out = file.join("reports");
-    refused(&["run", "--out", &out.display().to_string()], &["file/reports"]);
+    refused(&["run", "--out", &out.display().to_string()], &[&out.display().to_string()]);
 }
 
 /// `--save` onto a link, a pipe and a null device of its own leaves each what it is.
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_trace_is_saved_onto_whatever_is_there() {
     let folder = temporary();
@@ -136,7 +142,7 @@ fn a_trace_is_saved_onto_whatever_is_there() {
         assert_eq!(output.status.code(), Some(0), "{name}: {message}");
     };
     let is_trace = |text: &str| text.starts_with('{') && text.contains("\"trace\"");
-    std::os::unix::fs::symlink("kept.json", path("link")).expect("a link");
+    symlink("kept.json", path("link")).expect("a link");
     save("link");
     assert!(path("link").is_symlink());
     assert!(is_trace(&std::fs::read_to_string(path("kept.json")).expect("the link was followed")));
@@ -151,7 +157,7 @@ fn a_trace_is_saved_onto_whatever_is_there() {
     if make("mknod", "null", &["c", "1", "3"]) && File::open(path("null")).is_ok() {
         save("null");
         let kind = std::fs::metadata(path("null")).expect("it is there").file_type();
-        assert!(std::os::unix::fs::FileTypeExt::is_char_device(&kind));
+        assert_eq!(kind, std::fs::metadata("/dev/null").expect("it is there").file_type());
     }
     let missing = path("missing/failure.json").display().to_string();
     refused(&["check", "abd/no-write-back", "--save", &missing], &["there is no folder"]);
@@ -289,6 +295,7 @@ fn a_simulated_failure_is_replayed() {
     );
 }
 
+#[cfg_attr(not(unix), ignore = "needs Unix")]
 #[test]
 fn a_shell_gets_its_completions() {
     let script = String::from_utf8(seedbed(&["completions", "bash"]).stdout).expect("it is text");

@@ -41,12 +41,22 @@ fn failure_of(options: &TestOptions, scenario: &AnyScenario) -> Option<String> {
 #[test]
 #[ignore = "slow"]
 fn a_fixed_seed_fails_and_its_trace_tells_the_variants_apart() {
+    assert_traces_tell_variants_apart(Runner::Fast);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fixed_seed_fails_on_madsim_and_its_trace_tells_the_variants_apart() {
+    assert_traces_tell_variants_apart(Runner::Madsim);
+}
+
+fn assert_traces_tell_variants_apart(runner: Runner) {
     let catalogue = models::scenarios();
     for (name, seeds) in FAILING_SEEDS {
         let broken = named(&catalogue, name).expect("it is a scenario");
         let property = broken.expect(&broken.small).violated().expect("it is broken");
         let correct = twin(&catalogue, broken, property).expect("it has a correct version");
-        for (runner, seed) in seeds {
+        for (_, seed) in seeds.into_iter().filter(|(of_seed, _)| *of_seed == runner) {
             let folder = temporary();
             let options = in_folder(folder.path()).runner(runner).fixed_seeds([seed]);
             let failed = failure_of(&options, broken);

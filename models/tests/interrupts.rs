@@ -98,6 +98,7 @@ fn hard_history() -> String {
     writes("invoke").chain((0..40).map(read)).chain(writes("ok")).collect()
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn ctrl_c_ends_the_judge_of_a_single_history() {
     let folder = temporary();
@@ -111,6 +112,7 @@ fn ctrl_c_ends_the_judge_of_a_single_history() {
     }
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn ctrl_c_ends_every_long_command() {
     let folder = temporary();
@@ -141,6 +143,7 @@ fn ctrl_c_ends_every_long_command() {
 }
 
 /// A second Ctrl-C does not wait for anything.
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_second_ctrl_c_kills() {
     let folder = temporary();
@@ -156,6 +159,7 @@ fn a_second_ctrl_c_kills() {
 }
 
 /// `timeout` sends its signal to the process, and again to its group.
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn two_signals_at_once_are_one_ctrl_c() {
     let folder = temporary();
@@ -173,6 +177,7 @@ fn two_signals_at_once_are_one_ctrl_c() {
 }
 
 /// A process that is stopped stands for one that a busy machine does not run.
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_search_gives_its_partial_report_although_it_is_not_run_for_a_while() {
     let folder = temporary();

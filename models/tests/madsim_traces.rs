@@ -78,6 +78,7 @@ fn run(folder: &Path, line: &str) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into())
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_shrunk_run_keeps_the_pause_that_is_the_bug() {
     let folder = temporary();

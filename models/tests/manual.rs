@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use crate::common::{read, root, seedbed, temporary};
 
@@ -63,6 +63,30 @@ impl Example {
     }
 }
 
+/// Windows has no `sh`. Of its syntax, the pages need only quotes, comments, `*` and `>`.
+#[cfg(windows)]
+fn shell(command: &str, folder: &Path) -> Command {
+    let words = shlex::split(command.trim_start_matches("exec ")).expect("its quotes end");
+    let expand = |word: String| {
+        let Some((parent, suffix)) = word.split_once("/*") else { return vec![word] };
+        let Ok(entries) = std::fs::read_dir(folder.join(parent)) else { return vec![word] };
+        let paths = entries.flatten().map(|it| format!("{parent}/{}", it.file_name().display()));
+        paths.filter(|path| path.ends_with(suffix)).collect()
+    };
+    let words = Vec::from_iter(words.into_iter().flat_map(expand));
+    let mut seedbed = crate::common::command(&[]);
+    match &words[1..] {
+        [arguments @ .., operator, file] if operator == ">" => {
+            let output = std::fs::File::create(folder.join(file)).expect("it can be created");
+            seedbed.args(arguments).stdout(output)
+        }
+        arguments => seedbed.args(arguments),
+    };
+    seedbed.current_dir(folder).env_remove("COLUMNS");
+    seedbed
+}
+
+#[cfg(unix)]
 fn shell(command: &str, folder: &Path) -> Command {
     let programs = Path::new(env!("CARGO_BIN_EXE_seedbed")).parent().expect("a folder");
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
@@ -74,9 +98,11 @@ fn shell(command: &str, folder: &Path) -> Command {
 /// Runs the explorer until its page has loaded. Returns what it has printed, with the default
 /// address in place of its own.
 fn printed_by_explorer(arguments: &str, folder: &Path) -> Result<String, String> {
-    let command = format!("exec 2>&1 {EXPLORE} --address 127.0.0.1:0{arguments}");
-    let mut server = shell(&command, folder).stdout(Stdio::piped()).spawn().expect("sh");
-    let lines = BufReader::new(server.stdout.take().expect("it is piped")).lines();
+    let command = format!("exec {EXPLORE} --address 127.0.0.1:0{arguments}");
+    let (reader, output) = std::io::pipe().expect("there are pipes");
+    let errors = output.try_clone().expect("a pipe can be shared");
+    let mut server = shell(&command, folder).stdout(output).stderr(errors).spawn().expect("sh");
+    let lines = BufReader::new(reader).lines();
     let (mut printed, mut page) = (String::new(), String::new());
     for line in lines.map_while(Result::ok) {
         let Some((address, path)) = line.strip_prefix("http://").and_then(|it| it.split_once('/'))
@@ -112,6 +138,9 @@ fn examples(page: &str) -> Vec<Example> {
         let block = block.replace("\\\n", "");
         if let Some(script) = block.strip_prefix("sh\n") {
             let commands = script.lines().map(str::trim).filter(|line| is_seedbed(line));
+            // The rest of a block may read what the run on madsim has saved.
+            let commands =
+                commands.take_while(|it| cfg!(madsim) || !it.contains("--runner madsim"));
             examples.extend(commands.map(|line| Example { command: line.into(), output: vec![] }));
         } else if let Some(sessions) = block.strip_prefix("console") {
             for session in sessions.split("\n$ ").filter(|session| is_seedbed(session)) {
@@ -167,6 +196,14 @@ fn every_command_of_a_code_block_works() {
     }
     assert!(failures.is_empty(), "{failures}");
     assert!(commands > 50, "the manual has only {commands} commands");
+}
+
+/// Stands for the commands that the test above leaves out in this build.
+#[cfg(not(madsim))]
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
+#[test]
+fn every_command_on_madsim_works() {
+    panic!("this build has no madsim");
 }
 
 #[test]
@@ -270,7 +307,8 @@ fn the_contents_list_every_page() {
     let (docs, contents) = (root().join("docs"), read("docs/README.md"));
     for page in pages().filter(|page| !page.ends_with("README.md")) {
         if let Ok(name) = page.strip_prefix(&docs) {
-            assert!(contents.contains(&format!("]({})", name.display())), "{}", name.display());
+            let name = name.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/");
+            assert!(contents.contains(&format!("]({name})")), "{name}");
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
+#[cfg(unix)]
 use std::os::unix::net::UnixStream;
 use std::process::{self, Child};
 use std::thread::sleep;
@@ -19,6 +20,8 @@ use seedbed::prelude::*;
 use seedbed::protocol::{Chooser, Effect, StepBuffer};
 use seedbed::scenario::AnyScenario;
 use serde_json::json;
+#[cfg(windows)]
+use uds_windows::UnixStream;
 
 use crate::common::{seedbed, temporary};
 

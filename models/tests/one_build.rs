@@ -50,6 +50,14 @@ fn the_main_job_and_the_tests_share_their_build() {
     };
     let advice = "name the features that the tests enable in sim-tests/Cargo.toml";
     assert_eq!(built_twice(&cargo, "models", &[]), BTreeSet::new(), "{advice}");
+    for target in ["aarch64-apple-darwin", "aarch64-unknown-linux-gnu", "x86_64-pc-windows-msvc"] {
+        let for_target = || {
+            let mut cargo = cargo();
+            cargo.env("CARGO_BUILD_TARGET", target);
+            cargo
+        };
+        assert_eq!(built_twice(&for_target, "models", &[]), BTreeSet::new(), "{target}: {advice}");
+    }
     let alone = built_twice(&cargo, "models", &["--package", "models"]);
     assert!(!alone.is_empty(), "without the other packages, the features differ");
 }

@@ -26,8 +26,13 @@ fn no_command_overwrites_its_input() {
     let folder = folder.path();
     assert!(run(folder, "check wal/ack-before-fsync --save t.json").status.success());
     let saved = fs::read(folder.join("t.json")).unwrap();
-    std::os::unix::fs::symlink("t.json", folder.join("link.html")).unwrap();
-    std::os::unix::fs::symlink("t.json", folder.join("t.min.json")).unwrap();
+    for link in ["link.html", "t.min.json"] {
+        #[cfg(unix)]
+        std::os::unix::fs::symlink("t.json", folder.join(link)).unwrap();
+        // A symbolic link needs a privilege there.
+        #[cfg(windows)]
+        fs::hard_link(folder.join("t.json"), folder.join(link)).unwrap();
+    }
     fs::hard_link(folder.join("t.json"), folder.join("hard.svg")).unwrap();
     for line in [
         "export t.json --to html --out t.json",
@@ -54,9 +59,11 @@ fn no_command_overwrites_its_input() {
 fn no_two_outputs_have_one_file() {
     let folder = temporary();
     let folder = folder.path();
+    #[cfg(unix)]
     std::os::unix::fs::symlink("x", folder.join("link")).unwrap();
     for line in [
         "check wal/ack-before-fsync --save x --html x",
+        #[cfg(unix)]
         "check wal/ack-before-fsync --save link --html ./x",
         "check wal/ack-before-fsync --save new/x --html new/../new/x",
         "simulate lease-lock/unfenced --save x --html x",
@@ -66,8 +73,13 @@ fn no_two_outputs_have_one_file() {
         assert_refused(folder, line, "both name");
         assert!(!folder.join("x").exists(), "{line}");
     }
+}
+
+#[cfg_attr(not(unix), ignore = "needs Unix")]
+#[test]
+fn a_device_takes_several_outputs() {
     let line = "check wal/ack-before-fsync --save /dev/null --html /dev/null";
-    assert!(run(folder, line).status.success());
+    assert!(run(temporary().path(), line).status.success());
 }
 
 #[test]

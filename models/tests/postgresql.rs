@@ -3,7 +3,9 @@
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
+#[cfg(unix)]
 use std::os::unix::fs::{MetadataExt, chown};
+#[cfg(unix)]
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -15,6 +17,7 @@ use crate::common::{assert_part_current, command, read, root};
 const RECORDER: &str = "examples/record_postgresql.py";
 
 /// The user and the group that run the server for root, because PostgreSQL refuses to run as root.
+#[cfg(unix)]
 const NOBODY: u32 = 65_534;
 
 /// Kills one connection of the recorder, if possible during its commit.
@@ -26,11 +29,15 @@ const EVENTS_PER_KILL: usize = 100;
 /// The greatest number of histories of one level. The first almost always has an anomaly.
 const ATTEMPTS: u32 = 20;
 
+#[cfg(unix)]
+fn owner(folder: &TempDir) -> u32 {
+    folder.path().metadata().expect("the folder exists").uid()
+}
+
 /// A server that listens only on a Unix socket in its own folder.
 struct Server {
     folder: TempDir,
     programs: PathBuf,
-    is_root: bool,
 }
 
 impl Server {
@@ -40,11 +47,11 @@ impl Server {
         let programs = folders.filter(|folder| folder.join("initdb").exists()).max();
         // `TMPDIR` may be closed to other users, or too long for the address of a socket.
         let folder = tempfile::tempdir_in("/tmp").expect("a temporary folder");
-        let is_root = folder.path().metadata().expect("the folder exists").uid() == 0;
-        if is_root {
+        #[cfg(unix)]
+        if owner(&folder) == 0 {
             chown(&folder, Some(NOBODY), Some(NOBODY)).expect("root can give a folder away");
         }
-        let server = Server { folder, programs: programs.expect("initdb is installed"), is_root };
+        let server = Server { folder, programs: programs.expect("initdb is installed") };
         run(server.tool("initdb").args(["--no-sync", "--auth=trust", "--username=postgres"]));
         let options = format!(
             "-c listen_addresses= -c unix_socket_directories={} -c unix_socket_permissions=0700 \
@@ -67,7 +74,8 @@ impl Server {
     fn tool(&self, name: &str) -> Command {
         let mut tool = self.client(&self.programs.join(name));
         tool.env("PGDATA", self.folder.path().join("data"));
-        if self.is_root {
+        #[cfg(unix)]
+        if owner(&self.folder) == NOBODY {
             tool.uid(NOBODY).gid(NOBODY);
         }
         tool

@@ -1,5 +1,6 @@
 //! The archives of a release are where `cargo binstall` looks for them.
 
+#[cfg(unix)]
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
@@ -28,6 +29,7 @@ fn binstall(key: &str) -> String {
     template.replace("{ bin }", "seedbed")
 }
 
+#[cfg_attr(not(unix), ignore = "needs Unix")]
 #[test]
 fn binstall_finds_the_program_in_the_archive() {
     let folder = temporary();
@@ -35,6 +37,7 @@ fn binstall_finds_the_program_in_the_archive() {
     let version = String::from_utf8(seedbed(&["--version"]).stdout).expect("it is text");
     let program = folder.path().join("seedbed");
     std::fs::write(&program, format!("#!/bin/sh\necho {version}")).expect("it can be written");
+    #[cfg(unix)]
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).expect("it is ours");
     let mut pack = Command::new(root().join(".ci/archive"));
     output_of(pack.arg(&program).arg(TARGET).arg(folder.path()));

@@ -270,6 +270,7 @@ fn merged_shards_are_the_bytes_of_one_command() {
         ("simulate abd/no-write-back --seeds 0..200 --refine", "--no-time --json"),
         ("simulate lease-lock/unfenced --seeds 0..30 --scheduler walk", "--no-time --json"),
         ("simulate lease-lock --seeds 0..12 --scheduler mix", "--no-time"),
+        #[cfg(madsim)]
         ("simulate lease-lock/fenced --seeds 0..2 --runner madsim", "--no-time"),
         (
             "run lease-lock/unfenced pram/fifo term-election/forgets-vote --seeds 0..20",

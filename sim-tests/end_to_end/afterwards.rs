@@ -136,6 +136,7 @@ fn verdicts(scenario: Scenario<Toy>) -> [Option<String>; 3] {
     [ours, fast, madsim]
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_call_that_waits_for_ever_does_not_hide_the_end() {
     for clients in [1, 2] {
@@ -175,6 +176,7 @@ fn keeps(toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>) {
 }
 
 /// In the state after the second call, it waits, and that is not the end.
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_call_that_can_still_return_is_not_the_end() {
     for clocks in [Clocks::Asynchronous, Clocks::Perfect] {
@@ -282,6 +284,7 @@ fn a_slow_call_is_no_violation_and_one_without_an_answer_is() {
 }
 
 /// What a first boot sends can be lost, and faults may come before it arrives.
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_first_messages_suffer_faults_like_all_others() {
     let boot = |toy: &mut Toy, _: u8, ctx: &mut Context<Toy>| {

@@ -72,6 +72,7 @@ fn a_violation_after_the_horizon_is_shown_with_running_clocks() {
     assert_eq!(scenario.adapted(&file).expect("it can be replayed").1, None);
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn seeds_need_no_horizon() {
     for horizon in [0, 3] {

@@ -95,6 +95,7 @@ fn on(runner: Runner, scenario: Scenario<Toy>, seeds: u64) -> SimulateReport {
     scenario.simulate(&scenario.small, runner, &options).expect("it can be simulated")
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn both_runners_crash_a_node_late_in_its_run() {
     let late = with_one(Budget::Crashes).monitor("no late crash", 0, |sent, event| match event {

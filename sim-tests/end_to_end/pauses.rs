@@ -44,6 +44,7 @@ fn lease(step: Step) -> AnyScenario {
     scenario.each_node(lasts, |toy| toy.log.first().is_none_or(|first| *first == 0)).into()
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_call_may_come_before_an_overdue_timer() {
     assert!(checked_twice(lease(relies_on_timer)).verdict.violation().is_some());

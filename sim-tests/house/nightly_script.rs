@@ -12,11 +12,12 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 5] = [
+const PROGRAMS: [(&str, &str); 6] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
     ("sudo", ""),
+    (".ci/wine", ""),
     (SEEDBED, "cp -r computed/. \"$3\""),
 ];
 
@@ -99,6 +100,7 @@ fn folder_of(target: &Value) -> PathBuf {
     Path::new(target["src_path"].as_str().unwrap()).parent().unwrap().to_owned()
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn each_slow_test_is_in_one_part() {
     let night = Checkout::new().run(&[]);
@@ -145,6 +147,7 @@ fn ci_runs_all_other_ignored_tests_that_need_no_outside_data() {
     assert!(script.contains(command));
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn the_workflow_runs_the_listed_parts_and_these_are_all() {
     let checkout = Checkout::new();
@@ -167,6 +170,7 @@ fn the_workflow_runs_the_listed_parts_and_these_are_all() {
     }
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_failure_ends_only_its_own_part() {
     let checkout = Checkout::new();
@@ -179,6 +183,7 @@ fn a_failure_ends_only_its_own_part() {
     assert!(!ran_old_build, "{:?}", night.commands);
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_part_without_tests_fails() {
     let checkout = Checkout::new();
@@ -188,6 +193,7 @@ fn a_part_without_tests_fails() {
     assert!(night.output.contains("ran no test"), "{}", night.output);
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_stale_or_missing_report_fails_and_so_does_an_unexpected_verdict() {
     let checkout = Checkout::new();
@@ -203,6 +209,7 @@ fn a_stale_or_missing_report_fails_and_so_does_an_unexpected_verdict() {
     }
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn an_unknown_part_is_refused_before_any_part_runs() {
     let night = Checkout::new().run(&["loom", "lom"]);

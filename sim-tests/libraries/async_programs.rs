@@ -30,6 +30,12 @@ impl Server {
     }
 }
 
+#[cfg(not(madsim))]
+fn run_on_madsim(_seed: u64, _: Server) -> Verdict {
+    panic!("this build has no madsim");
+}
+
+#[cfg(madsim)]
 fn run_on_madsim(seed: u64, mut server: Server) -> Verdict {
     use madsim::net::Endpoint;
 
@@ -112,6 +118,7 @@ fn assert_finds_stale_read(run: fn(u64, Server) -> Verdict) {
     assert!((0..20).any(|seed| matches!(run(seed, broken.clone()), Verdict::Violated(_))));
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_madsim_test_finds_a_stale_read() {
     assert_finds_stale_read(run_on_madsim);

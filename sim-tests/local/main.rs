@@ -5,7 +5,7 @@
 //! primitives. The text file beside it contains the results: the number of executions, and for each
 //! injected bug an interleaving that shows it.
 
-#[cfg(not(madsim))]
+#[cfg(all(target_os = "linux", not(madsim)))]
 compile_error!(
     "the test targets need `--cfg madsim`, which .cargo/config.toml sets; an environment RUSTFLAGS \
      replaces it: unset RUSTFLAGS, or add `--cfg madsim` to it"

@@ -11,6 +11,7 @@ fn a_test_names_its_seeds() {
     token().simulate_seeds([1, 1684]).assert_violated("one token");
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_test_chooses_its_runner_and_its_checker() {
     let options = TestOptions::new().runner(Runner::Madsim).checker(Search::StaterightBfs);

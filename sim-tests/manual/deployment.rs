@@ -70,12 +70,14 @@ fn failures_on_madsim(scenario: Scenario<Token>) -> Option<usize> {
     report.ok().map(|report| report.violations.len())
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn madsim_runs_a_deployable_scenario_and_finds_its_bug() {
     assert_eq!(failures_on_madsim(scenario()), Some(0));
     assert!(failures_on_madsim(scenario().breaks(Bug::Forgetful, "one token")) > Some(0));
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn madsim_refuses_a_scenario_that_is_not_deployable() {
     assert_eq!(failures_on_madsim(Scenario::new().workload(|_| (NodeId(0), ()))), None);

@@ -7,16 +7,20 @@ mod endless;
 
 use std::process::{Command, ExitCode};
 
-use libtest_mimic::{Arguments, Trial};
+use libtest_mimic::{Arguments, Completion, Trial};
 
 /// With this variable, the program is the command line.
 const IS_COMMAND_LINE: &str = "SEEDBED_ENDLESS_WORLDS";
 
 macro_rules! trials {
     ($($test:ident),+ $(,)?) => {
-        vec![$(Trial::test(stringify!($test), || {
+        vec![$(Trial::ignorable_test(stringify!($test), || {
+            // Only Linux enforces `ulimit -v`, and records the exact peak.
+            if cfg!(not(target_os = "linux")) {
+                return Ok(Completion::ignored_with("needs Linux"));
+            }
             $test();
-            Ok(())
+            Ok(Completion::Completed)
         })),+]
     };
 }

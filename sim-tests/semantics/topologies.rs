@@ -51,6 +51,7 @@ fn far(topology: Topology) -> AnyScenario {
     toys(Params::default().clients(1), idle, sends).topology(topology).into()
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn to_send_where_there_is_no_link_is_a_finding_of_every_engine() {
     for (topology, expected) in [(Topology::Line, Some(WELL_FORMED)), (Topology::Ring, None)] {

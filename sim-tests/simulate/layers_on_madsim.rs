@@ -31,6 +31,7 @@ fn find<P: Protocol>(scenarios: Vec<Scenario<P>>, name: &str) -> Scenario<P> {
     scenarios.into_iter().find(is_it).expect("it is listed")
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_write_ahead_log_survives_the_faults_of_its_disk() {
     let store = |name| find(wal::scenarios(), name).schedule(|it| it.final_phase(false));
@@ -43,6 +44,7 @@ fn the_write_ahead_log_survives_the_faults_of_its_disk() {
     assert!(!on_madsim(store("wal/no-sync-before-rename"), 40).violations.is_empty());
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_pipelining_client_survives_broken_connections() {
     let client = |name| find(pipeline::scenarios(), name);
@@ -77,6 +79,7 @@ impl Protocol for Restless {
     }
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn exits_and_power_losses_work_together_with_plain_messages_over_connections() {
     let scenario = Scenario::<Restless>::new()

@@ -7,6 +7,7 @@ use seedbed::check::{CheckOptions, Verdict, check};
 use seedbed::judge;
 use seedbed::protocol::{Context, Input, NodeId};
 use seedbed::run::{Agreement, Runner};
+#[cfg(madsim)]
 use seedbed::runtime::hosted;
 use seedbed::scenario::{AnyScenario, CALLS_RETURN, Property, Record, Scenario};
 use seedbed::simulate::{Run, SimulateOptions, run};
@@ -17,6 +18,11 @@ use seedbed::world::{ActionKind, Clocks, HistoryForm, Links, Params};
 use crate::toys::{N0, N1, Toy, idle, quiet, toys};
 
 const SAME: &str = "both have heard";
+
+#[cfg(not(madsim))]
+fn hosted(_: &seedbed::world::Instance, _seed: u64) -> Run {
+    panic!("this build has no madsim");
+}
 
 /// Starts a timer.
 fn ticks(_: &mut Toy, _: u8, ctx: &mut Context<Toy>) {
@@ -126,6 +132,7 @@ fn assert_slow_links_agree(seeds: u64) {
     }
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_world_that_does_not_come_to_rest_leaves_a_run_undecided() {
     let instance = agreeing(slow(1), counts).instance();
@@ -136,6 +143,7 @@ fn a_world_that_does_not_come_to_rest_leaves_a_run_undecided() {
     }
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_runtime_checks_the_quiescent_state() {
     let deaf = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| match input {
@@ -150,6 +158,7 @@ fn the_runtime_checks_the_quiescent_state() {
     }
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_failure_detector_comes_to_rest_on_the_runtime() {
     let starts = |toy: &mut Toy, _: u8, ctx: &mut Context<Toy>| {
@@ -182,6 +191,7 @@ fn undecidable() -> Scenario<Toy> {
     toys(one_call(1), idle, answers).property(property)
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_judge_that_gives_up_leaves_a_run_undecided() {
     let instance = undecidable().instance();
@@ -214,6 +224,7 @@ fn a_call_that_stays_open_after_the_faults_is_named() {
     assert_eq!(broken(&run(&forgiving, 1)), None);
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_start_is_checked_too() {
     let mut scenario = toys(one_call(1), |toy, _, _| toy.log.push(1), answers);
@@ -224,6 +235,7 @@ fn the_start_is_checked_too() {
     }
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_runtime_checks_the_step_that_gives_up_a_call() {
     let gives_up = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| match input {
@@ -267,6 +279,7 @@ fn in_order(links: Links) -> Scenario<Toy> {
     scenario.each_node("in order", |toy| toy.log.is_sorted())
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn the_runtime_keeps_fifo_order_and_its_logs_refine_the_model() {
     let instance = in_order(Links::Fifo).instance();
@@ -315,6 +328,7 @@ fn answers_late(params: Params) -> Scenario<Toy> {
         .eager()
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
 fn a_trace_of_the_runtime_replays_with_its_own_parameters() {
     let params = Params { horizon: 50, calls: 3, ..one_call(1) };

@@ -33,3 +33,11 @@ pub mod released {
 mod seedbed;
 
 pub use seedbed::*;
+
+/// Stands for the tests of `runtime::tests`, which compile only with madsim.
+#[cfg(not(madsim))]
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
+#[test]
+fn all_tests_of_the_runtime() {
+    panic!("this build has no madsim");
+}

@@ -1,6 +1,10 @@
 //! A kept trace is replayed, or the user hears of it. The tests of `keeping.rs` are in a member of
 //! a workspace whose root is a package, too, and every command is typed in that root.
 
+#[cfg(unix)]
+use std::os::unix::fs::symlink;
+#[cfg(windows)]
+use std::os::windows::fs::symlink_file as symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -123,6 +127,7 @@ fn edit(path: &Path, change: impl FnOnce(&mut Value)) {
 const RETURNS: &str = "violates \"one token\": regression trace ";
 
 /// The parts share one build and one corpus, so they run one after another.
+#[cfg_attr(not(unix), ignore = "needs Unix")]
 #[test]
 #[cfg_attr(unix, ignore = "slow")]
 fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
@@ -290,12 +295,12 @@ fn a_file_that_is_not_read_is_named(user: &User) {
     let path = user.keeps_only("alone");
     write_all(&user.corpus(), &[("README.md", "The traces of past bugs.")]);
     std::fs::rename(&path, path.with_extension("json.orig")).expect("it can be renamed");
-    std::os::unix::fs::symlink("nowhere", user.corpus().join("shared")).expect("a link");
+    symlink("nowhere", user.corpus().join("shared")).expect("a link");
     let said = user.tests("CALM=1", "alone");
     said.passes_with(".json.orig is not replayed: its name does not end in `.json`");
     said.passes_with("shared is not replayed: it is a broken symbolic link").lacks("README");
     std::fs::remove_dir_all(user.corpus()).expect("it is there");
-    std::os::unix::fs::symlink("nowhere", user.corpus()).expect("a link");
+    symlink("nowhere", user.corpus()).expect("a link");
     user.tests("CALM=1", "alone").passes_with("regressions is not replayed: it is a broken");
     std::fs::remove_file(user.corpus()).expect("it is a link");
 }

@@ -2,6 +2,7 @@
 //! responses of `models/etcd`. Its sockets are files in that folder, so no port can be in use.
 
 use std::io::{BufRead, BufReader, Read, Write};
+#[cfg(unix)]
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -9,6 +10,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+#[cfg(windows)]
+use uds_windows::UnixStream;
 
 use models::etcd::api::{
     Compare, CompareResult, CompareTarget, DeleteRangeResponse, Error, Event, EventKind, KeyRange,

@@ -28,7 +28,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 
-use libtest_mimic::{Arguments, Failed, Trial};
+use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use models::{families, scenarios};
 use seedbed::process::replace_file;
 use seedbed::scenario::AnyScenario;
@@ -36,7 +36,7 @@ use seedbed::testing::script::{commands, scenario_files, test_file};
 
 use common::updates;
 use recorded::Recorded;
-use seeds::{Repeat, repeat_all, repeat_first};
+use seeds::{Repeat, can_repeat, repeat_all, repeat_first};
 
 /// The lines of `seeds.list`, by protocol: each a command and, after `=>`, what its seeds do.
 type Seeds = BTreeMap<String, Vec<String>>;
@@ -76,6 +76,10 @@ fn main() -> ExitCode {
         }
     }
     for (protocol, lines) in seeds {
+        if !lines.iter().all(|line| can_repeat(line)) {
+            let ignore = || Ok(Completion::ignored_with("needs madsim"));
+            trials.push(Trial::ignorable_test(format!("seeds of {protocol} on madsim"), ignore));
+        }
         let trial = |name: &str, repeat: Repeat| {
             let (catalogue, found) = (Arc::clone(&catalogue), Arc::clone(&found));
             let (protocol, lines) = (protocol.clone(), lines.clone());
@@ -158,7 +162,7 @@ fn test_seeds(
 ) -> Result<(), Failed> {
     let mut now = Vec::new();
     for line in lines {
-        now.push(repeat(catalogue, line)?);
+        now.push(if can_repeat(line) { repeat(catalogue, line)? } else { line.clone() });
     }
     let changed = lines.iter().zip(&now).filter(|(before, now)| before != now);
     let changed: Vec<_> = changed.map(|(before, now)| format!("{before}\n  now {now}")).collect();

@@ -97,7 +97,7 @@ pub fn the_tables_are_current(all: &[Recorded]) {
         if heading.replace(section) != Some(section) {
             tables += &format!("\n## {}\n\n{HEAD}", sections[section].title);
         }
-        let path = path.display();
+        let path = path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/");
         let what = summary(&file);
         let source =
             source(&file).unwrap_or_else(|| panic!("{path} does not name its <cite>source</cite>"));

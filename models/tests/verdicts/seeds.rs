@@ -12,6 +12,11 @@ use crate::common::updates;
 /// Computes a line again, or a part of it, and returns the line as it should be.
 pub type Repeat = fn(&[AnyScenario], &str) -> Result<String, String>;
 
+/// Whether this build has the runner of a line.
+pub fn can_repeat(line: &str) -> bool {
+    cfg!(madsim) || !line.split(' ').any(|word| word == "runner=madsim")
+}
+
 pub fn repeat_all(catalogue: &[AnyScenario], line: &str) -> Result<String, String> {
     let (command, results) = line.split_once(" => ").unwrap_or((line, ""));
     // `repeat_first` tests this part, so it is computed here only if it is to be rewritten.

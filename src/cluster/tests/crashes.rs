@@ -7,6 +7,7 @@ use seedbed_cluster::{Client, Cluster, CrashTest, Fault};
 
 use crate::service::{PORT, ask, count, serve, short};
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[should_panic = "after a crash, the check exits with status 1"]
 fn a_config_survives_a_crash() {
@@ -41,6 +42,7 @@ fn replacing(syncs: [bool; 2]) -> CrashTest {
         .setup(|| fs::write("config", "old"))
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn a_replaced_file_needs_one_sync_on_ext4_and_two_under_posix() {
     replacing([false, false]).without_power_loss().assert_holds();
@@ -50,6 +52,7 @@ fn a_replaced_file_needs_one_sync_on_ext4_and_two_under_posix() {
     replacing([true, true]).posix_file_system().assert_holds();
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[should_panic = "the check can't fail"]
 fn a_crash_test_that_checks_nothing_is_vacuous() {
@@ -57,6 +60,7 @@ fn a_crash_test_that_checks_nothing_is_vacuous() {
         .assert_holds();
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[should_panic = "only a sample"]
 fn a_sample_of_the_points_does_not_pass() {
@@ -86,6 +90,7 @@ fn count_in_place(_: &str) -> String {
     count.to_string()
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_crash_falls_between_two_system_calls_unless_that_point_is_spared() {
@@ -94,6 +99,7 @@ fn a_crash_falls_between_two_system_calls_unless_that_point_is_spared() {
     cluster().spare_point("write count, after truncate count").simulate(0..8).assert_holds();
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn a_server_may_panic_at_a_disk_error_but_may_not_acknowledge_what_it_loses() {
     let ignores_errors = |_: &str| {

@@ -24,6 +24,7 @@ fn check_count(count: u64, last: u64) {
     assert!(count > last, "the count {count} follows {last}");
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn counts_never_repeat() {
     let variant = env::var(VARIANT).unwrap_or_default();
@@ -109,6 +110,7 @@ fn after<'a>(message: &'a str, label: &str) -> &'a str {
     message.lines().find_map(|line| line.trim().strip_prefix(label)).expect(message).trim()
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
     let package = Package::new();
@@ -128,6 +130,7 @@ fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
     assert!(junit().contains("tests=\"1\" failures=\"0\" errors=\"0\""), "{}", junit());
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
@@ -140,6 +143,7 @@ fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
     assert_eq!(digest("1..3", "no violation in 2 runs of the seeds 1..3"), sum);
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_replay_has_all_logs_and_the_variables_for_them() {
@@ -179,6 +183,7 @@ fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {
     assert!(!earlier.contains("check_count") && earlier.contains("next_request"), "{earlier}");
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn a_kept_failure_is_found_again_after_an_edit() {
@@ -223,6 +228,7 @@ fn a_kept_failure_is_found_again_after_an_edit() {
     package.expect(&[], false, "restore it from version control");
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn kept_traces_are_read_wherever_cargo_puts_the_test_program() {
     let (package, elsewhere) = (Package::new(), Package::new());

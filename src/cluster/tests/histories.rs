@@ -94,6 +94,7 @@ async fn make_kv_call(next: KvCall, _: &str) {
     }
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn kv() {
@@ -103,12 +104,14 @@ fn kv() {
     });
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn cas_kv() {
     test(CasKv, "linearizable", make_kv_call);
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn set() {
@@ -122,6 +125,7 @@ fn set() {
     });
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn counter() {
     test(Counter, "linearizable", async |next, _| match next {
@@ -134,6 +138,7 @@ fn counter() {
     });
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn queue() {
@@ -147,6 +152,7 @@ fn queue() {
     });
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 fn lock() {
     test(Lock, "linearizable", async |next, name| {
@@ -162,6 +168,7 @@ fn lock() {
     });
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn unique_ids() {

@@ -56,6 +56,7 @@ fn verdicts(judgement: &Judgement) -> Vec<&'static str> {
     judgement.models.iter().map(|result| result.verdict.word()).collect()
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn what_linearizability_implies_holds_for_many_processes() {
     in_own_process("what_linearizability_implies_holds_for_many_processes", || {
@@ -65,6 +66,7 @@ fn what_linearizability_implies_holds_for_many_processes() {
     });
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[cfg_attr(target_os = "linux", ignore = "slow")]
 fn many_short_sessions_need_no_large_table() {
@@ -76,6 +78,7 @@ fn many_short_sessions_need_no_large_table() {
     });
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_table_that_does_not_fit_leaves_only_its_model_unknown() {
     in_own_process("a_table_that_does_not_fit_leaves_only_its_model_unknown", || {
@@ -92,6 +95,7 @@ fn a_table_that_does_not_fit_leaves_only_its_model_unknown() {
     });
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_search_ends_when_the_memory_is_full() {
@@ -106,6 +110,7 @@ fn a_search_ends_when_the_memory_is_full() {
     });
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn values_that_repeat_need_no_table_of_reads_and_writes() {
     in_own_process("values_that_repeat_need_no_table_of_reads_and_writes", || {
@@ -117,6 +122,7 @@ fn values_that_repeat_need_no_table_of_reads_and_writes() {
     });
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_violation_among_many_keys_is_explained() {
     in_own_process("a_violation_among_many_keys_is_explained", || {
@@ -142,6 +148,7 @@ fn nightly_a_violation_is_shown_if_its_explanation_does_not_fit() {
     });
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_core_that_does_not_fit_into_the_report_is_not_listed() {
@@ -156,6 +163,7 @@ fn a_core_that_does_not_fit_into_the_report_is_not_listed() {
 }
 
 /// The abandoned explanation goes on until its process ends, and would slow down the other tests.
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_violation_is_shown_if_the_time_ends_during_its_explanation() {
     alone("a_violation_is_shown_if_the_time_ends_during_its_explanation", || {

@@ -1,8 +1,6 @@
 //! Bad options and misbehaving programs end with a message, and leave no process behind.
 
 use std::process::{Child, Command, Stdio};
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use libtest_mimic::Trial;
@@ -134,8 +132,8 @@ fn sigterm_leaves_no_folder_of_a_node_that_computes() {
 
 fn no_process_outlives_an_interrupted_or_killed_test() {
     // Under `nohup`, the command would ignore SIGHUP too. No handler is inherited.
-    let unread = Arc::new(AtomicBool::new(false));
-    signal_hook::flag::register(signal_hook::consts::SIGHUP, unread).unwrap();
+    #[cfg(unix)]
+    signal_hook::flag::register(signal_hook::consts::SIGHUP, std::sync::Arc::default()).unwrap();
     for options in ["--for 1h", "--real-time"] {
         for (signal, status) in
             [("INT", Some(3)), ("TERM", Some(3)), ("HUP", Some(3)), ("KILL", None)]

@@ -18,7 +18,11 @@ pub struct Folder(TempDir);
 impl Folder {
     pub fn new() -> Folder {
         let folder = Folder(TempDir::new().unwrap());
+        #[cfg(unix)]
         std::os::unix::fs::symlink(std::env::current_exe().unwrap(), folder.path("self")).unwrap();
+        // A symbolic link needs a privilege there.
+        #[cfg(windows)]
+        std::fs::copy(std::env::current_exe().unwrap(), folder.path("self.exe")).unwrap();
         folder
     }
 

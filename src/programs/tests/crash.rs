@@ -1,7 +1,10 @@
 //! `seedbed crash`: its verdicts, its report, and bad input.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
+#[cfg(unix)]
+use std::os::unix::fs::{MetadataExt, symlink};
+#[cfg(windows)]
+use std::os::windows::fs::symlink_file as symlink;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
@@ -215,6 +218,7 @@ fn a_crash_falls_before_a_change_of_an_owner_or_an_extended_attribute() {
         format!("{} -S -c \"{code}\" user.a", python())
     };
     test_attribute("setxattr", &call("setxattr", ", bytes(1)"), &call("getxattr", ""));
+    #[cfg(unix)]
     match fs::metadata("/proc/self").unwrap().uid() {
         0 => test_attribute("chown", "chown 7", "! test -O"),
         _ => eprintln!("`chown` is not tested, because that needs root"),
@@ -279,7 +283,7 @@ fn too_much_is_refused_or_sampled() {
 fn the_folder_is_never_changed_and_nothing_is_left() {
     let folder = folder();
     let work = folder.path("work").canonicalize().unwrap();
-    std::os::unix::fs::symlink(work.join("config"), work.join("link")).unwrap();
+    symlink(work.join("config"), work.join("link")).unwrap();
     let ways = format!("echo a > link; echo b > ../work/b; echo c > {}/c; rm save", work.display());
     let check = format!("--check 'rm check; [ $(pwd) = {} ] && grep -q a config'", work.display());
     folder.expect(&crash(&format!("{check} --out out"), &format!("sh -c '{ways}'")), 1, "");
@@ -308,7 +312,7 @@ fn no_symbolic_link_leads_to_the_original_folder() {
         ("work/around", "../work/config".into()),
         ("work/inner", root.join("alias/config")),
     ] {
-        std::os::unix::fs::symlink::<PathBuf, _>(target, root.join(link)).unwrap();
+        symlink::<PathBuf, _>(target, root.join(link)).unwrap();
     }
     let root = root.display();
     for (before, path) in [

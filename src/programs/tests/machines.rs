@@ -61,6 +61,7 @@ fn each_node_has_its_own_tmp() {
     for name in ["a", "b"] {
         std::fs::create_dir(host.path().join(name)).unwrap();
     }
+    #[cfg(unix)]
     std::os::unix::fs::symlink("a", host.path().join("link")).unwrap();
     let script = format!(
         "set -e; ln -s {shared}/b own; mkdir own/mine; cd {shared}; mkdir link/mine mine; \

@@ -27,6 +27,7 @@ mod node;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod other_machines;
 mod pages;
+mod platforms;
 mod power_loss;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[path = "../../supervisor/tests/confine/profile.rs"]
@@ -35,6 +36,7 @@ mod races;
 mod racy_node;
 mod recovery;
 mod refinement;
+#[cfg(target_os = "linux")]
 mod server_nodes;
 mod servers;
 mod skips;
@@ -63,6 +65,7 @@ fn main() -> ExitCode {
         durable_node::main(bug).unwrap();
         return ExitCode::SUCCESS;
     }
+    #[cfg(target_os = "linux")]
     if std::env::args().nth(1).is_some_and(|role| role == "cluster-node") {
         server_nodes::main(&Vec::from_iter(std::env::args().skip(2)));
         return ExitCode::SUCCESS;
@@ -96,6 +99,6 @@ fn main() -> ExitCode {
         traces::all,
         workloads::all,
     ];
-    let trials = modules.into_iter().flat_map(|all| all()).collect();
+    let trials = modules.into_iter().flat_map(|all| all()).map(platforms::adapt).collect();
     libtest_mimic::run(&libtest_mimic::Arguments::from_args(), trials).exit_code()
 }

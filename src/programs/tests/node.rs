@@ -6,6 +6,7 @@ use std::sync::{Mutex, OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+#[cfg(target_os = "linux")]
 use nix::sys::signalfd::{SigSet, SignalFd};
 use serde_json::{Value, json};
 
@@ -36,6 +37,7 @@ pub fn main(workload: &str, bug: &str) {
         return send_to_itself(rounds.parse().unwrap_or(u64::MAX));
     }
     let _listener = (bug == "must-listen").then(|| TcpListener::bind("127.0.0.1:0").unwrap());
+    #[cfg(target_os = "linux")]
     let _signals = (bug == "needs-signalfd").then(|| SignalFd::new(&SigSet::empty()).unwrap());
     let saved = std::fs::read(FILE).ok().filter(|_| !["forgetful", "diskless"].contains(&bug));
     let updates = saved.map(|bytes| serde_json::from_slice(&bytes).unwrap()).unwrap_or_default();

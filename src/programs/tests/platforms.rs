@@ -1,0 +1,16 @@
+//! Which tests run on a platform without the supervisor.
+
+use libtest_mimic::{Completion, Trial};
+
+const HAS_SUPERVISOR: bool = cfg!(all(target_os = "linux", target_arch = "x86_64"));
+
+/// The tests that need no supervisor.
+const PORTABLE: [&str; 1] = ["real_time_gives_the_same_verdicts"];
+
+/// The test itself if it can run here, and otherwise one that is ignored with the reason.
+pub fn adapt(trial: Trial) -> Trial {
+    if HAS_SUPERVISOR || PORTABLE.contains(&trial.name()) {
+        return trial;
+    }
+    Trial::ignorable_test(trial.name(), || Ok(Completion::ignored_with("needs x86-64 Linux")))
+}
