@@ -1,4 +1,4 @@
-# Runs all checks for each push, and compiles the packages on the other platforms.
+# Runs all checks for each push, and the tests on the other platforms.
 name: ci
 on: [push, pull_request]
 permissions: { contents: read }
@@ -16,12 +16,10 @@ jobs:
       fail-fast: false
       matrix: { os: [macos-latest, windows-latest] }
     runs-on: ${{ matrix.os }}
-    # This replaces `--cfg madsim` of .cargo/config.toml, so the build is that of a user.
-    env: { RUSTFLAGS: -D warnings }
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal
-      - run: cargo +1.95 check --locked -p seedbed-judge -p seedbed -p models
+      - run: cargo +1.95 test --locked --no-fail-fast
   packages:
     runs-on: ubuntu-latest
     steps:
