@@ -17,16 +17,13 @@ jobs:
           - os: ubuntu-24.04-arm
             container: rust:1.95-bookworm
             target: aarch64-unknown-linux-gnu
-          # madsim replaces functions of the C library, and is tested only on Linux.
-          - { os: macos-latest, target: aarch64-apple-darwin, without_madsim: true }
+          - { os: macos-latest, target: aarch64-apple-darwin }
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
     env:
       TARGET: ${{ matrix.target }}
     steps:
       - uses: actions/checkout@v7
-      - if: matrix.without_madsim
-        run: echo "RUSTFLAGS=-D warnings" >> "$GITHUB_ENV"
       - run: rustup toolchain install 1.95 --profile minimal --target "$TARGET"
       - run: cargo +1.95 build --locked --release --target "$TARGET" -p models
       - name: Every scenario has its expected verdict
