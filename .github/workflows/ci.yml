@@ -19,7 +19,10 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal
-      - run: cargo +1.95 test --locked --no-fail-fast
+      - run: cargo +1.95 test --locked --no-fail-fast | tee "$RUNNER_TEMP/test.log"
+        shell: bash
+      - run: RUSTUP_TOOLCHAIN=1.95 .ci/slow "$RUNNER_TEMP/test.log" --locked
+        shell: bash
   packages:
     runs-on: ubuntu-latest
     steps:

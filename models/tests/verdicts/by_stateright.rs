@@ -33,7 +33,7 @@ with the exact search.
 
 const FILE: &str = "reports/stateright.md";
 
-/// In `cargo test`, stateright searches the five models, and the other worlds of up to this size.
+/// In `.ci/run`, stateright searches the five models, and the other worlds of up to this size.
 const FEW_STATES: usize = 15_000;
 
 /// A broken variant of each of the five consistency models.

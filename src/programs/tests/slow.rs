@@ -55,6 +55,8 @@ const SLOW: &[&str] = &[
     "a_shared_page_counts_once",
     "the_limit_on_computing_is_an_option",
     "what_an_earlier_run_has_left_gives_no_violation",
+    // other_machines.rs
+    "a_race_replays_with_another_version_of_a_file_without_symbols",
     // pages.rs
     "a_heading_says_what_went_wrong",
     "a_listing_has_each_call_of_a_shrunk_run_and_few_heartbeats",
