@@ -12,11 +12,12 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 6] = [
+const PROGRAMS: [(&str, &str); 7] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
     ("sudo", ""),
+    (".ci/containers", ""),
     (".ci/wine", ""),
     (SEEDBED, "cp -r computed/. \"$3\""),
 ];
