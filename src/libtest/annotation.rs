@@ -6,7 +6,8 @@ use std::panic::Location;
 pub fn announce(name: &str, text: &str, place: &Location<'_>) {
     if std::env::var_os("GITHUB_ACTIONS").is_some() {
         let line = place.line().to_string();
-        let properties = [("file", place.file()), ("line", &line), ("title", name)];
+        let file = place.file().replace(std::path::MAIN_SEPARATOR, "/");
+        let properties = [("file", &*file), ("line", &line), ("title", name)];
         // GitHub reads commands at the start of a line, and libtest may have begun one.
         print!("\n{}", command(&properties, text));
     }

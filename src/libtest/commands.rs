@@ -101,13 +101,25 @@ pub fn quoted(text: &str) -> String {
 
 /// A path as one word of a shell command.
 pub fn quoted_path(path: &Path) -> String {
-    quoted(&path.to_string_lossy())
+    let text = path.to_string_lossy();
+    // The shells of Windows quote a backslash in different ways, and none needs to quote a slash.
+    // Only a verbatim path must keep its backslashes.
+    if cfg!(windows) && !text.starts_with(r"\\?\") {
+        return quoted(&text.replace('\\', "/"));
+    }
+    quoted(&text)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    #[test]
+    fn a_plain_path_needs_no_quotes_on_any_system() {
+        assert_eq!(quoted_path(&Path::new("target").join("a.json")), "target/a.json");
+    }
+
+    #[cfg_attr(not(unix), ignore = "needs Unix")]
     #[test]
     fn a_shell_reads_a_quoted_text_as_it_was() {
         for text in ["a/b-1.json", "", "my crate/it's $HOME", "`x`; *", "größe"] {

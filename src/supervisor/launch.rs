@@ -85,6 +85,11 @@ impl Launch {
         };
         command.args(&self.arguments).current_dir(&self.folder).env_clear();
         command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+        // Without these, a program on Windows may find no system library or temporary folder.
+        #[cfg(windows)]
+        for name in ["SystemRoot", "TEMP", "TMP"] {
+            command.envs(std::env::var_os(name).map(|value| (name, value)));
+        }
         // A cache that the first run writes would make the second one differ.
         command.env("PYTHONDONTWRITEBYTECODE", "1");
         // A JVM would share files in /tmp with all other JVMs, by process id.

@@ -81,6 +81,9 @@ fn kind_of(path: PathBuf) -> io::Result<Place> {
         refused(ErrorKind::IsADirectory, "it is a folder")
     } else if let Some(reason) = platform::refusal(kind) {
         refused(ErrorKind::InvalidInput, reason)
+    } else if cfg!(target_os = "macos") && path.starts_with("/dev/fd") {
+        // This is no link there, and opening it duplicates the descriptor.
+        Ok(Place::Stream(path))
     } else if kind.is_file() {
         Ok(Place::File(path))
     } else {

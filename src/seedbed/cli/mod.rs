@@ -117,7 +117,13 @@ pub fn main_with_extension<'a>(
     let problems: Vec<_> =
         groups.iter().map(|(name, scenarios)| Problem { name, scenarios }).collect();
     let all = catalogue(problems.iter().flat_map(|problem| problem.scenarios).cloned());
-    run_over(&all, &problems, tested, extension)
+    let run = || run_over(&all, &problems, tested, extension);
+    if cfg!(windows) {
+        // The main thread has a stack of only 1 MB there.
+        let ended = std::thread::scope(|scope| process::stack::spawn(scope, run).join());
+        return ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    }
+    run()
 }
 
 /// The whole command line. Its help is wrapped to the width of the terminal.

@@ -193,7 +193,9 @@ fn has(text: &str, phrase: &str) -> bool {
 
 /// The name of this program without its folder.
 pub fn program_name() -> String {
-    program().rsplit('/').next().unwrap_or_default().to_owned()
+    let program = program();
+    let file = program.rsplit(std::path::is_separator).next().unwrap_or_default();
+    file.strip_suffix(std::env::consts::EXE_SUFFIX).unwrap_or(file).to_owned()
 }
 
 /// The names that the user may have meant. The first rule that finds any decides: protocols that

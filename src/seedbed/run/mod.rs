@@ -68,7 +68,7 @@ pub enum Unsupported {
     OnlySimulated(String),
     /// The runner `madsim` was requested in a build without madsim.
     #[error(
-        "this program was built without madsim: build or install it again with \
+        "this program was built without madsim: build or install it again on Linux with \
          RUSTFLAGS='--cfg madsim', and with the feature `runtime`"
     )]
     NoMadsim,

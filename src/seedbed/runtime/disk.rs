@@ -71,7 +71,7 @@ impl Disk {
             // Syncs the last save: the crash may have come before its sync, and the next save
             // overwrites the other file.
             (disk.next, disk.number) = (*n, saved.number);
-            disk.written = Some(File::open(&saved.file).await?);
+            disk.written = Some(platform::open_to_sync(&saved.file).await?);
             disk.sync().await?;
         }
         Ok((disk, last.map(|(_, saved)| saved)))
@@ -198,5 +198,25 @@ fn difference(then: &str, now: &str) -> String {
         },
         (None, Some((way, is))) => format!("{} of type {is} was added", name(way)),
         (None, None) => "the parts are the same, but their values differ".to_owned(),
+    }
+}
+
+// On madsim, the tests of the runtime cover the disk.
+#[cfg(all(test, not(madsim)))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_on_real_files_has_its_last_save_after_each_restart() {
+        let folder = tempfile::tempdir().unwrap();
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        runtime.block_on(async {
+            for boot in 0..3_u8 {
+                let (mut disk, saved) = Disk::open(folder.path(), "n0").await.unwrap();
+                assert_eq!(saved.map(|saved| saved.bytes[0]), boot.checked_sub(1));
+                disk.save("", &[boot]).await.unwrap();
+                disk.sync().await.unwrap();
+            }
+        });
     }
 }

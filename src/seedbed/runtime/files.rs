@@ -19,6 +19,8 @@ use seedbed_support::sorting::CompactSort;
 use crate::protocol::files::{Corrupt, FileError, Operation, RealFiles, RecordCodec};
 use crate::world::Digest;
 
+use super::platform::open_folder;
+
 const BLOCK: usize = 4096;
 
 /// What a block of this format begins with.
@@ -139,7 +141,7 @@ impl Directory {
                 Some(Unsynced { file, error }) => error.map_or(file.sync_all(), Err)?,
                 None => self.existing(name)?.sync_all()?,
             },
-            Operation::FsyncDir => File::open(&self.path)?.sync_all()?,
+            Operation::FsyncDir => open_folder(&self.path)?.sync_all()?,
         }
         Ok(())
     }
@@ -225,6 +227,12 @@ mod tests {
 
     fn read(files: &Directory) -> Vec<Option<u8>> {
         files.read("log").unwrap().into_iter().map(|record| Some(record.ok()?[0])).collect()
+    }
+
+    #[test]
+    fn the_directory_can_be_synced() {
+        let (_folder, directory) = with_log(&[1]);
+        directory.try_to(Operation::FsyncDir).unwrap();
     }
 
     #[test]

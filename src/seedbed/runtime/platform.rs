@@ -34,6 +34,14 @@ pub(super) async fn write(file: &mut File, bytes: &[u8]) -> io::Result<()> {
     }
 }
 
+/// Opens an existing file, so that it can be synced. Windows flushes only a handle that may write.
+pub(super) async fn open_to_sync(file: &Path) -> io::Result<File> {
+    #[cfg(madsim)]
+    return File::open(file).await;
+    #[cfg(not(madsim))]
+    return File::options().read(true).write(cfg!(windows)).open(file).await;
+}
+
 /// Makes the names of a folder's new files durable. A synced file without its name is lost.
 pub(super) async fn sync_folder(folder: &Path) -> io::Result<()> {
     // madsim's files have no folders.
@@ -45,7 +53,21 @@ pub(super) async fn sync_folder(folder: &Path) -> io::Result<()> {
         Ok(())
     }
     #[cfg(not(madsim))]
-    return File::open(folder).await?.sync_all().await;
+    return File::from_std(open_folder(folder)?).sync_all().await;
+}
+
+/// Opens a real folder, so that it can be synced.
+#[cfg(any(test, not(madsim)))]
+pub(super) fn open_folder(folder: &Path) -> io::Result<std::fs::File> {
+    let mut options = std::fs::File::options();
+    // Windows opens a folder only with this flag, and flushes only a handle that may write.
+    #[cfg(windows)]
+    {
+        use std::os::windows::fs::OpenOptionsExt;
+        const FILE_FLAG_BACKUP_SEMANTICS: u32 = 0x0200_0000;
+        options.write(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS);
+    }
+    options.read(true).open(folder)
 }
 
 #[cfg(all(test, madsim))]
