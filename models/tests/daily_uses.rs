@@ -44,8 +44,9 @@ fn a_fixed_seed_fails_and_its_trace_tells_the_variants_apart() {
     assert_traces_tell_variants_apart(Runner::Fast);
 }
 
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 #[test]
-#[ignore = "slow"]
+#[cfg_attr(madsim, ignore = "slow")]
 fn a_fixed_seed_fails_on_madsim_and_its_trace_tells_the_variants_apart() {
     assert_traces_tell_variants_apart(Runner::Madsim);
 }

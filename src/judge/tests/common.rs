@@ -50,7 +50,7 @@ impl Recording {
             Ok(judgement) => judgement.to_string(),
             Err(error) => format!("refused: {error}"),
         };
-        said.replace(&format!("{}/", self.folder.path().display()), "")
+        said.replace(&*self.folder.path().join("").to_string_lossy(), "")
     }
 
     /// Checks that the output has each of some texts, and none of those that begin with `!`.

@@ -60,7 +60,7 @@ fn users_see_what_is_wrong() {
         };
         println!("{:.3} s: {command}", started.elapsed().as_secs_f64());
         slowest = slowest.max(started.elapsed());
-        let text = without_times(&text.replace(&format!("{FOLDER}/"), ""));
+        let text = without_times(&text.replace(&*Path::new(FOLDER).join("").to_string_lossy(), ""));
         told += &format!("{command}\n{text}");
     }
     if std::env::var_os("UPDATE").is_some() {
