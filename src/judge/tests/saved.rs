@@ -113,7 +113,10 @@ fn every_way_to_save_a_history_gives_its_verdict() {
         };
         let notes = usize::from(warns) + usize::from(files.len() > 1) + unread;
         assert_eq!(judged.notes.len(), notes, "{how}: {judged}");
-        assert_eq!(judged.to_string().contains("/0, of process 1 in /"), files.len() > 1);
+        let folder = std::env::temp_dir();
+        let sources =
+            format!("{}0, of process 1 in {}", std::path::MAIN_SEPARATOR, folder.display());
+        assert_eq!(judged.to_string().contains(&sources), files.len() > 1);
     }
 }
 

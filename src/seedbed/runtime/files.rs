@@ -127,6 +127,10 @@ impl Directory {
                 self.kept(unsynced, name)?.set_len((records * BLOCK) as u64)?;
             }
             Operation::Rename { from, to } => {
+                // Not every file system of Windows can replace a file that is open.
+                if cfg!(windows) && unsynced.get(to).is_some_and(|open| open.error.is_none()) {
+                    unsynced.remove(to);
+                }
                 fs::rename(path(from), path(to))?;
                 match unsynced.remove(from) {
                     Some(open) => unsynced.insert(to.to_owned(), open),
