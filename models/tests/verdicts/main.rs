@@ -24,7 +24,7 @@ mod tables;
 mod wording;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 
@@ -57,7 +57,7 @@ fn main() -> ExitCode {
     })];
     for file in scenario_files(folder) {
         let name = file.strip_prefix(folder).expect("it is in there").with_extension("");
-        let name = name.display().to_string().replace('_', "-");
+        let name = name.to_string_lossy().replace(MAIN_SEPARATOR, "/").replace('_', "-");
         let trial = |name: &str, test: fn(&[AnyScenario], &Path)| {
             let (catalogue, file) = (Arc::clone(&catalogue), file.clone());
             Trial::test(name, move || {
