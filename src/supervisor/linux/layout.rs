@@ -51,18 +51,18 @@ const REMEDY: &str = "The supervisor needs this only where `personality` is refu
 
 /// Addresses that move together, and the new address of the first.
 struct Move {
-    from: Range<u64>,
+    source: Range<u64>,
     to: u64,
 }
 
 impl Move {
-    /// The move of `from` to the highest multiple of `alignment` at which it fits below `end`.
-    fn below(end: u64, from: Range<u64>, alignment: u64) -> Move {
-        Move { to: (end - (from.end - from.start)) / alignment * alignment, from }
+    /// The move of `source` to the highest multiple of `alignment` at which it fits below `end`.
+    fn below(end: u64, source: Range<u64>, alignment: u64) -> Move {
+        Move { to: (end - (source.end - source.start)) / alignment * alignment, source }
     }
 
     fn apply(&self, address: u64) -> u64 {
-        address.wrapping_sub(self.from.start).wrapping_add(self.to)
+        address.wrapping_sub(self.source.start).wrapping_add(self.to)
     }
 }
 
@@ -160,32 +160,32 @@ impl Layout {
         stack: &InitialStack,
         strings: Range<u64>,
     ) -> Result<Layout> {
-        let Executable { addresses: from, alignment, has_sanitizer } =
+        let Executable { addresses: source, alignment, has_sanitizer } =
             Executable::of(tracee, stack.get(libc::AT_ENTRY))?;
         let base = usual_mmap_base(tracee)?;
         let reserved = base - if has_sanitizer { RESERVED_WITH_SANITIZER } else { RESERVED }..base;
         let linker =
-            span(regions, &|it| !it.name.starts_with('[') && !from.contains(&it.addresses.start));
+            span(regions, &|it| !it.name.starts_with('[') && !source.contains(&it.addresses.start));
         let vdso = span(regions, &|it| it.name == "[vdso]" || it.name.starts_with("[vvar"));
         if linker.as_ref().is_some_and(|linker| linker.start < reserved.start) {
             return Err(Errno::ENOMEM);
         }
         let (mut lowest, mut heap) = (reserved.start, None);
         let executable = match alignment {
-            None => Move { to: from.start, from },
+            None => Move { to: source.start, source },
             Some(alignment) if linker.is_some() => {
-                Move { from, to: EXECUTABLE_BASE / alignment * alignment }
+                Move { source, to: EXECUTABLE_BASE / alignment * alignment }
             }
             // Linux maps a static position-independent executable like a dynamic linker.
             Some(alignment) => {
-                let executable = Move::below(lowest, from, alignment);
+                let executable = Move::below(lowest, source, alignment);
                 (lowest, heap) = (executable.to, Some(EXECUTABLE_BASE.next_multiple_of(PAGE)));
                 executable
             }
         };
         let mut libraries = Vec::new();
-        for from in linker.into_iter().chain(vdso) {
-            let library = Move::below(lowest, from, PAGE);
+        for source in linker.into_iter().chain(vdso) {
+            let library = Move::below(lowest, source, PAGE);
             lowest = library.to;
             libraries.push(library);
         }
@@ -194,13 +194,13 @@ impl Layout {
         let platform = stack.get(libc::AT_PLATFORM);
         let end_of_table = platform + tracee.read_path(platform)?.len() as u64 + 1;
         let table = Move::below(strings.to, stack.address..end_of_table, 16);
-        let heap = heap.unwrap_or(executable.apply(executable.from.end));
+        let heap = heap.unwrap_or(executable.apply(executable.source.end));
         Ok(Layout { executable, libraries, strings, table, heap, reserved })
     }
 
     fn moved(&self, address: u64) -> u64 {
         let mut all = self.libraries.iter().chain([&self.executable, &self.strings, &self.table]);
-        all.find(|part| part.from.contains(&address)).map_or(address, |part| part.apply(address))
+        all.find(|part| part.source.contains(&address)).map_or(address, |part| part.apply(address))
     }
 
     /// Moves the mapping at `addresses`. Mappings only move down, so the lowest must go first.
@@ -219,8 +219,9 @@ impl Layout {
 
     /// Replaces the stack `old` by one at the top of the address space, with the same contents.
     fn move_stack(&self, tracee: Tracee, old: &Region) -> Result<()> {
-        let read =
-            |Move { from, .. }: &Move| tracee.read(from.start, (from.end - from.start) as usize);
+        let read = |Move { source, .. }: &Move| {
+            tracee.read(source.start, (source.end - source.start) as usize)
+        };
         let (strings, table) = (read(&self.strings)?, read(&self.table)?);
         let Range { start, end } = old.addresses;
         inject(tracee, libc::SYS_munmap, &[start, end - start])?;

@@ -19,6 +19,7 @@ use syscalls::Sysno;
 use crate::common::{check, guest, lines, run, shell, under_all_rules};
 use crate::machines::with_machines;
 use crate::profile::{Engine, confine, refuse};
+use crate::runners::with_c_library;
 
 const ENGINES: [Engine; 2] = [Engine::Docker, Engine::Podman];
 const NOBODY: u32 = 65_534;
@@ -118,21 +119,17 @@ fn a_program_may_use_up_its_descriptors() {
 }
 
 #[test]
-#[allow(unsafe_code)]
+#[ignore = "needs cpython"]
 fn old_calls_on_memory_have_the_same_results_as_outside() {
-    let launch = guest(|| {
-        let flags = libc::MAP_32BIT | libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
-        for _ in 0..2 {
-            // SAFETY: a mapping at an address that the kernel chooses overlaps nothing.
-            println!("{:?}", unsafe { libc::mmap(std::ptr::null_mut(), 5000, 0, flags, -1, 0) });
-        }
-        let mut limit = [1_u64 << 32; 2];
-        for number in [libc::SYS_setrlimit, libc::SYS_getrlimit] {
-            // SAFETY: `limit` has the size of an `rlimit`.
-            assert_eq!(unsafe { libc::syscall(number, libc::RLIMIT_AS, &raw mut limit) }, 0);
-        }
-        println!("{limit:?} {}", std::hint::black_box(vec![0_u8; 1 << 28]).len());
-    });
+    use libc::{RLIMIT_AS, SYS_getrlimit, SYS_setrlimit};
+    let flags = libc::MAP_32BIT | libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
+    let launch = with_c_library(&[
+        &format!("print([libc.mmap(None, 5000, 0, {flags}, -1, None) for _ in range(2)])"),
+        "limit = (c_ulong * 2)(1 << 32, 1 << 32)",
+        &format!("assert libc.syscall({SYS_setrlimit}, {RLIMIT_AS}, limit) == 0"),
+        &format!("assert libc.syscall({SYS_getrlimit}, {RLIMIT_AS}, limit) == 0"),
+        "print(limit[:], len(bytes(1 << 28)))",
+    ]);
     assert_eq!(inside(Engine::Docker, || lines(&launch)), lines(&launch));
 }
 

@@ -21,6 +21,14 @@ const NOBODY: u32 = 65_534;
 /// The virtual time in which a test must end.
 const TIMEOUT: u64 = 300 * SECOND;
 
+/// A program with these `lines` of Python, in which `libc` is the C library.
+pub fn with_c_library(lines: &[&str]) -> Launch {
+    let script = [&["from ctypes import *", "libc = CDLL(None)"], lines].concat().join("\n");
+    let mut launch = Launch::new(PYTHON, "/");
+    launch.arguments = vec!["-c".into(), script];
+    launch
+}
+
 /// Calls `work` with an empty folder for a node. The other files of its machine go beside it.
 pub fn in_new_folder<T>(work: impl FnOnce(&Path) -> T) -> T {
     let machine = TempDir::new().unwrap();

@@ -1,49 +1,24 @@
 //! A program that finds the kernel's vDSO by itself still gets the virtual clock.
 
-use std::fs;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use elf::ElfBytes;
-use elf::abi::DT_SYMTAB;
-use elf::endian::LittleEndian;
-use elf::file::Class;
-use elf::symbol::SymbolTable;
 use nix::libc;
+use rustix::time::{ClockId, clock_gettime};
 
-use crate::common::{check, guest};
+use crate::common::{check, guest, lines};
 use crate::containers::inside;
 use crate::profile::Engine;
+use crate::runners::with_c_library;
 
-/// Reads the wall clock through the first function of the vDSO at `address`.
-#[allow(unsafe_code)]
-fn wall_clock_of(address: usize) -> SystemTime {
-    type ClockGettime = extern "C" fn(i32, &mut libc::timespec) -> i32;
-    // SAFETY: a vDSO has at least one readable page, and is never unmapped.
-    let page = unsafe { std::slice::from_raw_parts(address as *const u8, 4096) };
-    assert!(!String::from_utf8_lossy(&page[..1024]).contains("getrandom"));
-    let dynamic = ElfBytes::<LittleEndian>::minimal_parse(page).unwrap().dynamic().unwrap();
-    let table = dynamic.unwrap().iter().find(|it| it.d_tag == DT_SYMTAB).unwrap().d_ptr();
-    let symbols = SymbolTable::new(LittleEndian, Class::ELF64, &page[table as usize..]);
-    let function = address + symbols.get(1).unwrap().st_value as usize;
-    // SAFETY: the first symbol of the supervisor's vDSO is `clock_gettime`.
-    let clock_gettime = unsafe { std::mem::transmute::<usize, ClockGettime>(function) };
-    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    assert_eq!(clock_gettime(libc::CLOCK_REALTIME, &mut time), 0);
-    UNIX_EPOCH + Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
-}
-
+/// rustix finds the vDSO by `PR_GET_AUXV`, or else in `/proc/self/auxv`.
 #[test]
-fn the_vdso_that_proc_names_reads_the_virtual_clock() {
+fn rustix_reads_the_virtual_clock() {
     let launch = guest(|| {
-        let vector = fs::read("/proc/self/auxv").unwrap();
-        let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(usize::from_le_bytes));
-        let pair = words.chunks(2).find(|pair| pair[0] == libc::AT_SYSINFO_EHDR as usize).unwrap();
-        let maps = fs::read_to_string("/proc/self/maps").unwrap();
-        let mapping = maps.lines().find(|line| line.ends_with("[vdso]")).unwrap();
-        assert!(mapping.starts_with(&format!("{:x}-", pair[1])), "{mapping}");
+        let now = || UNIX_EPOCH + Duration::try_from(clock_gettime(ClockId::Realtime)).unwrap();
         std::thread::sleep(Duration::from_secs(10));
-        assert!([SystemTime::now(), wall_clock_of(pair[1]), SystemTime::now()].is_sorted());
-        // rustix finds the vDSO by `PR_GET_AUXV`, and insists on this function.
+        assert!([SystemTime::now(), now(), SystemTime::now()].is_sorted());
         assert_eq!(rustix::thread::sched_getcpu(), 0);
     });
     check(&launch);
@@ -51,13 +26,37 @@ fn the_vdso_that_proc_names_reads_the_virtual_clock() {
 }
 
 #[test]
-#[allow(unsafe_code)]
+fn the_vdso_that_proc_names_has_the_virtual_functions_only() {
+    let launch = guest(|| {
+        let vector = fs::read("/proc/self/auxv").unwrap();
+        let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(u64::from_le_bytes));
+        let real = words.chunks(2).find(|pair| pair[0] == libc::AT_SYSINFO_EHDR).unwrap()[1];
+        let maps = fs::read_to_string("/proc/self/maps").unwrap();
+        let address_of = |name: &str| {
+            let line = maps.lines().find(|line| line.contains(name)).unwrap();
+            u64::from_str_radix(line.split('-').next().unwrap(), 16).unwrap()
+        };
+        let headers_and_symbols = |address| {
+            let mut bytes = [0; 600];
+            File::open("/proc/self/mem").unwrap().read_exact_at(&mut bytes, address).unwrap();
+            bytes
+        };
+        assert_eq!(address_of("[vdso]"), real);
+        assert_eq!(headers_and_symbols(real), headers_and_symbols(address_of("memfd:vdso")));
+    });
+    check(&launch);
+    inside(Engine::Docker, || check(&launch));
+}
+
+#[test]
+#[ignore = "needs cpython"]
 fn a_program_cannot_restore_the_real_timestamp_counter() {
-    check(&guest(|| {
-        // SAFETY: this option takes no pointer.
-        assert_eq!(unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE) }, 0);
-        // SAFETY: each processor of x86-64 has this instruction.
-        let [first, second] = [(); 2].map(|()| unsafe { std::arch::x86_64::_rdtsc() });
-        assert_eq!(second - first, 1_000);
-    }));
+    use libc::{PR_GET_TSC, PR_SET_TSC, PR_TSC_ENABLE, PR_TSC_SIGSEGV};
+    let launch = with_c_library(&[
+        "mode = c_int()",
+        &format!("print(libc.prctl({PR_SET_TSC}, {PR_TSC_ENABLE}))"),
+        &format!("libc.prctl({PR_GET_TSC}, byref(mode))"),
+        "print(mode.value)",
+    ]);
+    assert_eq!(lines(&launch), ["0", &PR_TSC_SIGSEGV.to_string()]);
 }
