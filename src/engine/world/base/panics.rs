@@ -165,11 +165,15 @@ fn place(info: &PanicHookInfo<'_>) -> Option<String> {
     info.location().map(|place| format!("{}:{}", within_registry(place.file()), place.line()))
 }
 
-/// A dependency's file without the folder of cargo's registry, which differs between machines.
+/// A dependency's file without the folder of cargo's registry or git checkouts, which differs
+/// between machines.
 fn within_registry(file: &str) -> &str {
     let in_index =
         ["/registry/src/", "\\registry\\src\\"].iter().find_map(|it| file.split_once(it));
-    in_index.and_then(|(_, rest)| rest.split_once(['/', '\\'])).map_or(file, |(_, file)| file)
+    let in_git =
+        || ["/git/checkouts/", "\\git\\checkouts\\"].iter().find_map(|it| file.split_once(it));
+    let split = in_index.and_then(|(_, rest)| rest.split_once(['/', '\\'])).or_else(in_git);
+    split.map_or(file, |(_, file)| file)
 }
 
 #[cfg(test)]
@@ -180,6 +184,8 @@ mod tests {
     fn a_file_of_a_dependency_begins_with_its_crate() {
         let file = "/home/a/.cargo/registry/src/index.crates.io-1949/raft-0.7.0/src/raft.rs";
         assert_eq!(within_registry(file), "raft-0.7.0/src/raft.rs");
+        let file = "/home/a/.cargo/git/checkouts/raft-42b8/0d01b20/src/raft.rs";
+        assert_eq!(within_registry(file), "raft-42b8/0d01b20/src/raft.rs");
         assert_eq!(within_registry("src/lib.rs"), "src/lib.rs");
     }
 }
