@@ -57,7 +57,7 @@ fn test_race(folder: &Folder, seconds: u32, racy: &str, lock: &str) -> String {
 
 fn a_race_in_rust_without_a_system_call() {
     let listing = test_race(&Folder::new(), 10, "./self racy-node", "--lock");
-    assert!(listing.contains("in core::sync::atomic::atomic_store"), "{listing}");
+    assert!(listing.contains("in programs::racy_node::next_id"), "{listing}");
 }
 
 fn races_in_go() {

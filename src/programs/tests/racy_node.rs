@@ -14,13 +14,20 @@ fn field<'a>(line: &'a str, key: &str) -> &'a str {
     &rest[..rest.bytes().position(|byte| byte == b',' || byte == b'}').unwrap()]
 }
 
+/// The race, in a function that a listing can name.
+#[inline(never)]
+fn next_id() -> u64 {
+    let id = NEXT.load(SeqCst);
+    NEXT.store(id + 1, SeqCst);
+    id
+}
+
 fn handle(line: &str, has_lock: bool) {
     let result = if field(line, r#""type":"#) == r#""init""# {
         r#""type":"init_ok""#.to_owned()
     } else {
         let _guard = has_lock.then(|| LOCK.lock().unwrap());
-        let id = NEXT.load(SeqCst);
-        NEXT.store(id + 1, SeqCst);
+        let id = next_id();
         format!(r#""type":"generate_ok","id":{id}"#)
     };
     let [src, dest, msg_id] = [r#""src":"#, r#""dest":"#, r#""msg_id":"#].map(|it| field(line, it));
