@@ -239,8 +239,8 @@ fn kept_traces_are_read_wherever_cargo_puts_the_test_program() {
     fs::write(kept, trace.replace(TEST, "old_name")).unwrap();
 
     // A link can't fail with `ETXTBSY`, as a copy can while other tests start processes.
-    let (own, folder) = (env::current_exe().unwrap(), env!("CARGO_TARGET_TMPDIR"));
-    let folder = TempDir::new_in(folder).unwrap();
+    let own = env::current_exe().unwrap();
+    let folder = TempDir::new_in(own.parent().unwrap()).unwrap();
     let program = folder.path().join(own.file_name().unwrap());
     fs::hard_link(own, &program).unwrap();
     let mut command = Command::new(program);
