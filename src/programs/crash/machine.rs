@@ -54,13 +54,13 @@ impl Observer for AtFiles {
 }
 
 /// The first failure of the supervisor itself on any machine of a test, which is then incomplete.
-pub type Breakdown = OnceLock<Failure>;
+pub type SupervisorFailure = OnceLock<Failure>;
 
 /// A machine whose files are in the folder `root`. It sees their subfolder [`FOLDER`] at the path
 /// of the user's folder, so no path leads it to the original.
 pub struct Machine<'a> {
     test: &'a Test,
-    breakdown: &'a Breakdown,
+    supervisor_failure: &'a SupervisorFailure,
     tracer: &'a Tracer,
     root: &'a Path,
     pub namespace: Namespace,
@@ -73,7 +73,7 @@ fn shown_folder(test: &Test) -> &Path {
 impl<'a> Machine<'a> {
     /// A machine whose files in [`FOLDER`] and [`TMP`] have the times of the real files.
     pub fn new(
-        (test, breakdown): (&'a Test, &'a Breakdown),
+        (test, supervisor_failure): (&'a Test, &'a SupervisorFailure),
         tracer: &'a Tracer,
         root: &'a Path,
     ) -> Result<Machine<'a>, String> {
@@ -86,7 +86,7 @@ impl<'a> Machine<'a> {
             .and_then(|()| Namespace::new("localhost", mounts).with_private_files(root))
             .map_err(|error| format!("the files of a command can't be prepared: {error}"))?
             .with_stored_times(&[FOLDER, TMP].map(|name| root.join(name)));
-        Ok(Machine { test, breakdown, tracer, root, namespace })
+        Ok(Machine { test, supervisor_failure, tracer, root, namespace })
     }
 
     fn launch(&self, role: Role) -> Launch {
@@ -118,6 +118,19 @@ impl<'a> Machine<'a> {
     /// its steps ends at a point, unless it waits or exits. `observe` gets the output of each step.
     pub fn run(
         &self,
+        role_and_input: (Role, &[String]),
+        disk: Option<&Disk>,
+        observe: &mut dyn FnMut(&Output) -> Result<(), String>,
+    ) -> Result<Ending, String> {
+        let ending = self.execute(role_and_input, disk, observe)?;
+        if let Some(failure @ Failure::Unsupervised(_)) = &ending.failure {
+            self.supervisor_failure.get_or_init(|| failure.clone());
+        }
+        Ok(ending)
+    }
+
+    fn execute(
+        &self,
         (role, input): (Role, &[String]),
         disk: Option<&Disk>,
         observe: &mut dyn FnMut(&Output) -> Result<(), String>,
@@ -133,20 +146,19 @@ impl<'a> Machine<'a> {
             namespace: Some(self.namespace.clone()),
             ..Devices::default()
         };
-        let mut process = self.tracer.spawn_with(&launch, devices).map_err(cannot_start)?;
+        let mut process = match self.tracer.spawn_with(&launch, devices) {
+            Ok(process) => process,
+            Err(error) => return Ending::of_start(error, role.patience()).map_err(cannot_start),
+        };
         process.set_clock_offset(role as i64 * ROLE_OFFSET);
         input.iter().for_each(|line| process.queue(line));
         process.end_input();
-        let ending = run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
+        run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
             if self.test.has_closures {
                 output.stdout = output.stdout.iter().filter_map(|line| promise_in(line)).collect();
             }
             observe(output)
-        })?;
-        if let Some(failure @ Failure::Unsupervised(_)) = &ending.failure {
-            self.breakdown.get_or_init(|| failure.clone());
-        }
-        Ok(ending)
+        })
     }
 }
 

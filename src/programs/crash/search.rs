@@ -12,7 +12,7 @@ use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
 use super::findings::{self, Findings, Group, State};
-use super::machine::{Breakdown, FOLDER, Machine, Role, TMP, supervised};
+use super::machine::{FOLDER, Machine, Role, SupervisorFailure, TMP, supervised};
 use super::report::{Failure, Report, SHOWN_MAX};
 use super::states::{Recording, StateId, Workload, uncopied};
 use super::{Fault, Test, folder};
@@ -63,7 +63,7 @@ impl Search<'_> {
     /// Fails if the check ends at a limit of the supervisor, and so shows nothing.
     fn check(&self, tracer: &Tracer, root: &Path, promises: usize) -> Result<Ending, String> {
         let input = (Role::Check, &self.recording.promises[..promises]);
-        let machine = Machine::new((self.test, self.workload.breakdown), tracer, root);
+        let machine = Machine::new((self.test, self.workload.supervisor_failure), tracer, root);
         let ending = machine?.run(input, None, &mut |_| Ok(()));
         scratch::remove(root);
         let ending = ending?;
@@ -244,7 +244,7 @@ impl Test {
         root: &Path,
         omitted: &[PathBuf],
         options: &Options<'_>,
-        breakdown: &Breakdown,
+        supervisor_failure: &SupervisorFailure,
     ) -> Result<(), String> {
         [FOLDER, TMP]
             .iter()
@@ -260,7 +260,7 @@ impl Test {
             return Ok(());
         }
         let ending = supervised(|tracer| {
-            let machine = Machine::new((self, breakdown), tracer, root)?;
+            let machine = Machine::new((self, supervisor_failure), tracer, root)?;
             let ending = machine.run((Role::Setup, &[]), None, &mut |_| Ok(()))?;
             machine.namespace.store_times(root).map(|()| ending).map_err(uncopied)
         })?;
@@ -278,21 +278,29 @@ impl Test {
     pub fn run(&self, options: &Options<'_>) -> Result<Report, String> {
         seedbed_supervisor::availability()
             .map_err(|why| format!("no command can be crashed here: {why}"))?;
-        let breakdown = Breakdown::new();
-        self.search(options, &breakdown).or_else(|error| {
-            let failure = breakdown.get().ok_or(error)?;
+        let supervisor_failure = SupervisorFailure::new();
+        self.search(options, &supervisor_failure).or_else(|error| {
+            let failure = supervisor_failure.get().ok_or(error)?;
             Ok(Report::incomplete(&self.name, self.harshest, format!("a command {failure}")))
         })
     }
 
-    fn search(&self, options: &Options<'_>, breakdown: &Breakdown) -> Result<Report, String> {
+    fn search(
+        &self,
+        options: &Options<'_>,
+        supervisor_failure: &SupervisorFailure,
+    ) -> Result<Report, String> {
         let scratch = scratch::folder().map_err(uncopied)?;
         let (prepared, end) = (scratch.path().join("prepared"), scratch.path().join("end"));
         let of_user = self.folder.iter().map(|folder| folder.join(FAILURES));
         let own = [scratch.path().to_owned()].into_iter().chain(options.out.canonicalize());
-        self.prepare(&prepared, &Vec::from_iter(of_user.chain(own)), options, breakdown)?;
-        let workload =
-            Workload { test: self, breakdown, scratch: scratch.path(), prepared: &prepared };
+        self.prepare(&prepared, &Vec::from_iter(of_user.chain(own)), options, supervisor_failure)?;
+        let workload = Workload {
+            test: self,
+            supervisor_failure,
+            scratch: scratch.path(),
+            prepared: &prepared,
+        };
         let recording = supervised(|tracer| {
             workload.run(tracer, Fault::Crash, &mut |moment| match moment.call {
                 Some(_) if moment.index == self.points_max => {

@@ -10,7 +10,7 @@ use seedbed_supervisor::point::Point;
 use seedbed_support::digest::digest_of;
 
 use super::folder::Size;
-use super::machine::{Breakdown, FOLDER, Machine, Role, TMP};
+use super::machine::{FOLDER, Machine, Role, SupervisorFailure, TMP};
 use super::{Fault, Test};
 use crate::harness::points::{Context, Stage};
 use crate::harness::random::Random;
@@ -66,7 +66,7 @@ pub struct StateId {
 /// The command of a test, with the folder from which each of its runs starts.
 pub struct Workload<'a> {
     pub test: &'a Test,
-    pub breakdown: &'a Breakdown,
+    pub supervisor_failure: &'a SupervisorFailure,
     /// The test's temporary folder.
     pub scratch: &'a Path,
     /// The folder with the files that the setup has left, as a machine has them.
@@ -98,7 +98,7 @@ impl Workload<'_> {
         };
         let (mut recording, mut early_promises) = (Recording::default(), 0);
         let Recording { calls, promises, has_split_promise, leaves_process, .. } = &mut recording;
-        let machine = Machine::new((self.test, self.breakdown), tracer, &root)?;
+        let machine = Machine::new((self.test, self.supervisor_failure), tracer, &root)?;
         let namespace = &machine.namespace;
         let ending = machine.run((Role::Command, &[]), Some(&disk), &mut |output| {
             promises.extend(output.stdout.iter().cloned());

@@ -1,5 +1,7 @@
 //! Runs a command to its exit, on a machine that reaches no other.
 
+use std::io;
+
 use seedbed_supervisor::local::{Denied, LocalProcess};
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Output};
@@ -32,6 +34,16 @@ pub struct Ending {
 }
 
 impl Ending {
+    /// The ending of a command whose start has failed with `error`, if the supervisor is the cause.
+    /// Any other error is returned.
+    pub fn of_start(error: io::Error, patience: Patience) -> io::Result<Ending> {
+        if error.kind() != io::ErrorKind::Unsupported {
+            return Err(error);
+        }
+        let failure = Some(Failure::Unsupervised(error.to_string()));
+        Ok(Ending { failure, log: String::new(), denied: Vec::new(), patience })
+    }
+
     pub fn is_success(&self) -> bool {
         self.failure == Some(Failure::Exited(0))
     }

@@ -37,6 +37,8 @@ pub struct Prepared {
     pub inputs: BTreeSet<PathBuf>,
     /// The paths outside the nodes' folders that the setups have written.
     pub outside_writes: BTreeSet<PathBuf>,
+    /// The reason why each run is incomplete, if the supervisor has failed during a setup.
+    pub supervisor_failure: Option<String>,
 }
 
 /// What the coverage run has found.

@@ -16,7 +16,7 @@ use super::cluster::Cluster;
 use super::host::{self, Commands, Prepared};
 use super::revision::Revision;
 use crate::harness::limits::Limits;
-use crate::harness::one_shot::{Patience, run_to_exit};
+use crate::harness::one_shot::{Ending, Patience, run_to_exit};
 use crate::harness::scratch;
 
 /// For how long a setup may run.
@@ -34,21 +34,30 @@ pub fn run_all(
         return Ok(None);
     }
     let folder = scratch::folder().map_err(|error| format!("no setup can run: {error}"))?;
+    let (inputs, outside_writes, supervisor_failure) = Default::default();
+    let mut prepared = Prepared { folder, inputs, outside_writes, supervisor_failure };
+    let folder = prepared.folder.path();
     let run_each = |tracer: &Tracer| {
-        let outside = OutsideFiles::new(folder.path());
-        let setup = Setup { cluster, commands, limits, tracer, folder: folder.path(), outside };
-        let mut inputs = BTreeSet::new();
+        let outside = OutsideFiles::new(folder);
+        let setup = Setup { cluster, commands, limits, tracer, folder, outside };
         for (index, node) in cluster.nodes.iter().enumerate() {
             let Some(command) = &node.setup else { continue };
-            let loaded = setup.run(index, command);
-            inputs.extend(loaded.map_err(|why| format!("the setup of {} {why}", node.name))?);
+            let sentence = |rest| format!("the setup of {} {rest}", node.name);
+            let ending = setup.run(index, command, &mut prepared.inputs).map_err(sentence)?;
+            if let Some(Failure::Unsupervised(_)) = ending.failure {
+                prepared.supervisor_failure = Some(sentence(ending.clause()));
+                break;
+            } else if !ending.is_success() {
+                return Err(sentence(ending.explanation()));
+            }
         }
-        inputs.retain(|path: &PathBuf| !path.starts_with(folder.path()));
-        Ok::<_, String>((inputs, setup.outside.written()))
+        prepared.inputs.retain(|path| !path.starts_with(folder));
+        prepared.outside_writes = setup.outside.written();
+        Ok(())
     };
-    let (inputs, outside_writes) = with_tracer(run_each)
+    with_tracer(run_each)
         .map_err(|error| format!("the supervisor can't be started: {error}"))??;
-    Ok(Some(Prepared { folder, inputs, outside_writes }))
+    Ok(Some(prepared))
 }
 
 /// What the setups of all nodes share.
@@ -62,9 +71,14 @@ struct Setup<'a> {
 }
 
 impl Setup<'_> {
-    /// Runs the setup `command` of the node `index`, and returns the files that it has loaded. The
-    /// error completes a sentence about the setup.
-    fn run(&self, index: usize, command: &[String]) -> Result<BTreeSet<PathBuf>, String> {
+    /// Runs the setup `command` of the node `index`, and adds the files that it loads to `inputs`.
+    /// The error completes a sentence about the setup.
+    fn run(
+        &self,
+        index: usize,
+        command: &[String],
+        inputs: &mut BTreeSet<PathBuf>,
+    ) -> Result<Ending, String> {
         let (node, cannot_start) =
             (&self.cluster.nodes[index], |error| format!("can't be started: {error}"));
         let (folder, namespace) =
@@ -81,13 +95,14 @@ impl Setup<'_> {
             outside: Some(self.outside.clone()),
             ..Devices::default()
         };
-        let mut process = self.tracer.spawn_with(&launch, devices).map_err(cannot_start)?;
+        let mut process = match self.tracer.spawn_with(&launch, devices) {
+            Ok(process) => process,
+            Err(error) => return Ending::of_start(error, PATIENCE).map_err(cannot_start),
+        };
         process.set_clock_offset(CLOCK_OFFSET);
         let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |_| Ok(()))
             .map_err(|why| format!("is {why}"))?;
-        match ending.failure {
-            Some(Failure::Exited(0)) => Ok(namespace.inputs()),
-            _ => Err(ending.explanation()),
-        }
+        inputs.extend(namespace.inputs());
+        Ok(ending)
     }
 }

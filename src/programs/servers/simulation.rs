@@ -283,7 +283,8 @@ impl<'a> Simulation<'a> {
         tracer: &'a Tracer,
         folder: &Path,
     ) -> std::io::Result<Simulation<'a>> {
-        let folders = (folder, commands.prepared.as_ref());
+        let folders =
+            (folder, commands.prepared.as_ref().filter(|it| it.supervisor_failure.is_none()));
         let machines =
             (0..test.cluster.nodes.len()).map(|it| Machine::new(test, it, folders, plan.seed));
         Ok(Simulation {
@@ -330,6 +331,11 @@ impl<'a> Simulation<'a> {
     }
 
     fn begin(&mut self) -> Progress {
+        if let Some(prepared) = &self.commands.prepared
+            && let Some(reason) = &prepared.supervisor_failure
+        {
+            return Err(Stop::Incomplete(reason.clone()));
+        }
         for (index, planned) in self.plan.faults.iter().enumerate() {
             if matches!(planned.fault, Fault::ClockSkew { .. }) {
                 self.begin_planned_fault(index)?;

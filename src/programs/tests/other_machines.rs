@@ -68,11 +68,14 @@ fn a_failure_of_the_supervisor_makes_each_kind_of_test_incomplete() {
         let folder = Folder::new();
         folder.write("full.sh", "exec sh -c 'ulimit -n 3; read line; exit 1'");
         folder.write("full.toml", "[[client]]\nnames = ['c1']\ncommand = 'sh {here}/full.sh'");
+        let client = "[[client]]\nnames = ['c1', 'c2']\ncommand = 'true'";
+        folder.write("setup.toml", &format!("{client}\nsetup = 'sh {{here}}/full.sh'"));
         let store = "sh -c 'echo a >file; echo stored'";
         let check = "'[ -e file ] || ! read _ || sh full.sh'";
         for test in [
             "test -w echo --seeds 0 -- sh full.sh",
             "test full.toml --seeds 0",
+            "test setup.toml --seeds 0..3",
             "crash --check true -- sh full.sh",
             // Only the run that is to show that this check can fail gets to the script.
             &format!("crash --no-power-loss --check {check} -- {store}"),
