@@ -71,11 +71,11 @@ impl File {
 }
 
 /// A way to copy the descriptors of a process.
-enum Way {
+enum CopyMethod {
     /// `pidfd_getfd`, on this descriptor of the process.
-    Direct(OwnedFd),
+    Pidfd(OwnedFd),
     /// The process sends them over this channel, because `pidfd_getfd` is refused.
-    Sent(Channel),
+    Socket(Channel),
 }
 
 /// The tracer's access to the file descriptors of one process.
@@ -83,8 +83,8 @@ pub(super) struct Descriptors {
     first_thread: Tracee,
     /// The address at which the process has the memory that it shares with the tracer.
     pub shared: u64,
-    /// The way by which descriptors are copied; `None` if a channel has yet to be created.
-    way: Cell<Option<Way>>,
+    /// The method by which descriptors are copied; `None` if a channel has yet to be created.
+    method: Cell<Option<CopyMethod>>,
     /// The cached copies, by the number of the descriptor in the process.
     copies: RefCell<BTreeMap<i32, Rc<File>>>,
 }
@@ -99,11 +99,12 @@ pub(super) fn open_descriptors(thread: Pid) -> BTreeSet<i32> {
 impl Descriptors {
     pub fn of(process: Pid) -> Self {
         let pid = rustix::process::Pid::from_raw(process.as_raw());
-        let way = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok()).map(Way::Direct);
+        let method =
+            pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok()).map(CopyMethod::Pidfd);
         Self {
             first_thread: Tracee(process),
             shared: 0,
-            way: way.into(),
+            method: method.into(),
             copies: RefCell::default(),
         }
     }
@@ -111,21 +112,24 @@ impl Descriptors {
     /// Copies the process's descriptor `fd` to the tracer, without caching the copy.
     pub fn copy(&self, fd: i32) -> Result<OwnedFd> {
         credentials::impersonate(self.first_thread.0);
-        let way = self.way.take().map_or_else(|| Channel::new().map(Way::Sent), Ok)?;
+        let method =
+            self.method.take().map_or_else(|| Channel::new().map(CopyMethod::Socket), Ok)?;
         let is_tracers = |errno| errno != Errno::EBADF;
-        let copy = match &way {
-            Way::Direct(process) => match pidfd_getfd(process, fd, PidfdGetfdFlags::empty()) {
-                Err(io::Errno::PERM | io::Errno::ACCESS | io::Errno::NOSYS) => {
-                    return self.copy(fd);
+        let copy = match &method {
+            CopyMethod::Pidfd(process) => {
+                match pidfd_getfd(process, fd, PidfdGetfdFlags::empty()) {
+                    Err(io::Errno::PERM | io::Errno::ACCESS | io::Errno::NOSYS) => {
+                        return self.copy(fd);
+                    }
+                    copy => copy.of_tracer_if("pidfd_getfd", is_tracers),
                 }
-                copy => copy.of_tracer_if("pidfd_getfd", is_tracers),
-            },
-            Way::Sent(channel) => {
+            }
+            CopyMethod::Socket(channel) => {
                 with_thread(self.first_thread, self.shared, |it| channel.fetch(it, fd))
                     .of_tracer_if("copying a descriptor", is_tracers)
             }
         };
-        self.way.set(Some(way));
+        self.method.set(Some(method));
         copy
     }
 
