@@ -133,6 +133,21 @@ fn old_calls_on_memory_have_the_same_results_as_outside() {
     assert_eq!(inside(Engine::Docker, || lines(&launch)), lines(&launch));
 }
 
+/// A kernel that lacks the call is no limit of the supervisor.
+#[test]
+#[ignore = "needs cpython"]
+fn secret_memory_is_a_limit_of_the_supervisor() {
+    let launch = with_c_library(&[
+        "import mmap, os",
+        &format!("secret = libc.syscall({}, 0)", libc::SYS_memfd_secret),
+        "os.ftruncate(secret, 4096)",
+        "os.write(2, mmap.mmap(secret, 4096))",
+    ]);
+    let on_linux = Command::new(&launch.program).args(&launch.arguments).output().unwrap();
+    let failure = failure_of(&launch);
+    assert_eq!(failure.is_supervisor_limit(), on_linux.status.success(), "{failure}");
+}
+
 #[test]
 fn a_program_may_make_itself_undumpable() {
     let launch = guest(|| {
