@@ -42,6 +42,7 @@
 //!   to measure its speed over a millisecond or more, ends in [`Failure::FrozenClock`].
 //! - Files are real, with their times, inode numbers and order in directories, and so are `/proc`,
 //!   `/sys` and the path of the working directory. `/proc/self` works, but `/proc/PID` does not.
+//!   Only the contents of `/proc/uptime` and `/proc/sys/kernel/random/uuid` are virtual.
 //!   All that was written survives the program's end. `fsync` does nothing, unless `seedbed test`
 //!   gives the program a disk that can lose power. Such a loss undoes no write outside the working
 //!   directory, and no change of permissions, owners, times or extended attributes.

@@ -1,4 +1,5 @@
-//! A program that finds the kernel's vDSO by itself still gets the virtual clock.
+//! A program that finds the kernel's vDSO by itself, or reads the real `/proc`, still gets the
+//! virtual clock.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -7,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use nix::libc;
 use rustix::time::{ClockId, clock_gettime};
 
-use crate::common::{check, guest, lines};
+use crate::common::{check, guest, lines, shell};
 use crate::containers::inside;
 use crate::profile::Engine;
 use crate::runners::with_c_library;
@@ -59,4 +60,20 @@ fn a_program_cannot_restore_the_real_timestamp_counter() {
         "print(mode.value)",
     ]);
     assert_eq!(lines(&launch), ["0", &PR_TSC_SIGSEGV.to_string()]);
+}
+
+/// `cat` reads a file at once, and the shell a byte at a time.
+#[test]
+fn the_uptime_and_the_uuids_of_the_real_proc_are_virtual() {
+    let mut launch = shell(
+        "cd /proc; cat uptime; sleep 100; read -r up _ <uptime; echo $up; \
+         cd sys/kernel/random; cat uuid uuid",
+    );
+    let first = lines(&launch);
+    let seconds = |line: &str| line.split(' ').next().unwrap().parse::<f64>().unwrap();
+    assert_eq!((seconds(&first[1]) - seconds(&first[0])).round(), 100.0, "{first:?}");
+    assert!(first[2].len() == 36 && first[2] != first[3], "{first:?}");
+    assert_eq!(lines(&launch), first);
+    launch.seed += 1;
+    assert_ne!(lines(&launch)[2], first[2]);
 }

@@ -13,9 +13,9 @@ use nix::sys::stat::makedev;
 use nix::sys::time::TimeValLike;
 use nix::{Result, libc};
 
-use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall};
+use super::{Kernel, real_proc};
 use crate::Rules;
 use crate::linux::abi::{Iovec, Msghdr};
 use crate::output::{Capture, Stream};
@@ -203,12 +203,15 @@ impl Kernel {
         self.read_without_waiting(call)
     }
 
-    /// Handles a read that can't block. It is seeded if the file is a random device, and is left to
-    /// Linux otherwise.
+    /// Handles a read that can't block. It is left to Linux, unless the file is a source of
+    /// randomness or a clock.
     pub(super) fn read_without_waiting(&mut self, call: &mut Syscall) -> Result<Action> {
         let file = self.file(call)?;
         self.note_read(&file);
-        if !RANDOM_DEVICES.contains(&file.status.st_rdev) {
+        if let Some(text) = real_proc::virtual_text(&file) {
+            return real_proc::read_text(call, chunks(call)?, &file, &text(self))
+                .map(Action::Return);
+        } else if !RANDOM_DEVICES.contains(&file.status.st_rdev) {
             return Ok(Action::Pass);
         }
         let mut total = 0;

@@ -28,6 +28,7 @@ mod polls;
 mod preemptions;
 mod process_files;
 mod processes;
+mod real_proc;
 mod robust_futexes;
 mod scheduler;
 mod signal_files;

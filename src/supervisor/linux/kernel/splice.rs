@@ -10,12 +10,12 @@ use nix::sys::uio::{pread, pwrite};
 use nix::unistd::{Whence, lseek, read, write};
 use nix::{Result, libc};
 
-use super::Kernel;
 use super::descriptors::File;
 use super::files::CHUNK;
 use super::network::Handle;
 use super::signals::SignalInfo;
 use super::thread::{Action, Event, Syscall};
+use super::{Kernel, real_proc};
 use crate::disk::{Edit, path_of};
 
 /// The source or the destination of a transfer.
@@ -174,9 +174,8 @@ impl Kernel {
     }
 }
 
-/// Refuses the pairs of files that Linux refuses. It also refuses a device as the source, which may
-/// be a random one, and a destination whose writes are synchronous. Programs then copy by
-/// themselves.
+/// Refuses the pairs of files that Linux refuses. It also refuses a source that may be random or a
+/// clock, and a destination whose writes are synchronous. Programs then copy by themselves.
 fn validate(from: &End, to: &End, is_sendfile: bool) -> Result<()> {
     let access = |end: &End| end.file.flags().map(|flags| flags & OFlag::O_ACCMODE);
     if access(from)? == OFlag::O_WRONLY || access(to)? == OFlag::O_RDONLY {
@@ -189,5 +188,6 @@ fn validate(from: &End, to: &End, is_sendfile: bool) -> Result<()> {
     };
     let is_special =
         to.is_regular() && to.file.flags()?.intersects(OFlag::O_APPEND | OFlag::O_DSYNC);
-    if has_source && !is_special { Ok(()) } else { Err(Errno::EINVAL) }
+    let is_virtual = real_proc::virtual_text(&from.file).is_some();
+    if has_source && !is_special && !is_virtual { Ok(()) } else { Err(Errno::EINVAL) }
 }

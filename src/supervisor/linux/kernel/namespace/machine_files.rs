@@ -140,7 +140,7 @@ fn meminfo() -> String {
     lines.map(|(name, size)| format!("{:<15} {size:>8} kB\n", format!("{name}:"))).collect()
 }
 
-fn uptime(kernel: &mut Kernel) -> String {
+pub(in crate::linux::kernel) fn uptime(kernel: &mut Kernel) -> String {
     let ticks = kernel.clock.read(CLOCK_BOOTTIME) / CLOCK_TICK;
     format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100)
 }
@@ -164,7 +164,7 @@ fn uuid(bits: u128) -> String {
     format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
 }
 
-fn random_uuid(kernel: &mut Kernel) -> String {
+pub(in crate::linux::kernel) fn random_uuid(kernel: &mut Kernel) -> String {
     uuid(kernel.random_bytes(16).into_iter().fold(0, |bits, byte| bits << 8 | u128::from(byte)))
 }
 

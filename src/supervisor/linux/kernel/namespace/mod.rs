@@ -30,6 +30,7 @@ use crate::linux::shared::Shared;
 use crate::linux::tracee::{Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
 use crate::namespace::{Namespace, PrivateFiles};
+pub(super) use machine_files::{random_uuid, uptime};
 
 const PATH_SIZE: usize = PATH_MAX as usize;
 /// The entries of `/proc/self` that a namespace without private files does not hide.
