@@ -41,7 +41,7 @@ fn a_cluster_has_the_same_trace_in_a_container() {
         folder.read("run.json")
     };
     let outside = trace(None);
-    for engine in [Engine::Docker, Engine::Podman] {
+    for engine in [Engine::Docker, Engine::Docker20, Engine::Podman] {
         assert!(on_new_thread(|| trace(Some(engine))) == outside, "{engine:?}");
     }
 }

@@ -1,6 +1,8 @@
 //! The registers and the memory of a stopped thread.
 
-use std::io::{IoSlice, IoSliceMut};
+use std::fs::File;
+use std::io::{self, IoSlice, IoSliceMut};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
@@ -28,7 +30,11 @@ impl Tracee {
         let mut bytes = vec![0; length];
         let remote = [RemoteIoVec { base: address as usize, len: length }];
         let read = || process_vm_readv(self.0, &mut [IoSliceMut::new(&mut bytes)], &remote);
-        self.transfer("process_vm_readv", length, read).map(|()| bytes)
+        let moved = match self.transfer("process_vm_readv", read) {
+            Some(moved) => moved?,
+            None => self.transfer_by_file(length, |memory| memory.read_at(&mut bytes, address))?,
+        };
+        if moved == length { Ok(bytes) } else { Err(Errno::EFAULT) }
     }
 
     /// Reads an integer, or a struct of [`abi`](super::abi), at `address` in the thread's memory.
@@ -84,7 +90,11 @@ impl Tracee {
         }
         let remote = [RemoteIoVec { base: address as usize, len: bytes.len() }];
         let write = || process_vm_writev(self.0, &[IoSlice::new(bytes)], &remote);
-        self.transfer("process_vm_writev", bytes.len(), write)
+        let moved = match self.transfer("process_vm_writev", write) {
+            Some(moved) => moved?,
+            None => self.transfer_by_file(bytes.len(), |memory| memory.write_at(bytes, address))?,
+        };
+        if moved == bytes.len() { Ok(()) } else { Err(Errno::EFAULT) }
     }
 
     /// Writes an integer, a struct of [`abi`](super::abi) or an array, unless the address is null.
@@ -132,23 +142,44 @@ impl Tracee {
     /// The contents of the thread's file `name` in `/proc`, which are empty if the file is gone.
     pub fn read_proc(self, name: &str) -> Vec<u8> {
         let bytes = std::fs::read(self.proc_path(name));
-        bytes.of_tracer_if("reading /proc", |errno| errno != Errno::ENOENT).unwrap_or_default()
+        bytes.of_tracer_if("access to /proc", |errno| errno != Errno::ENOENT).unwrap_or_default()
     }
 
-    /// Makes the system call `name` on the thread's memory, which must move all `length` bytes.
+    /// Makes the system call `name` on the thread's memory, and returns the number of bytes that it
+    /// has moved; `None` if the call is refused, as by the default filter of Docker 20.10.
     fn transfer(
         self,
         name: &'static str,
-        length: usize,
         mut call: impl FnMut() -> Result<usize>,
-    ) -> Result<()> {
+    ) -> Option<Result<usize>> {
         let mut moved = call();
         if moved == Err(Errno::EPERM) {
             credentials::impersonate(self.0);
             moved = call();
         }
-        let moved = moved.of_tracer_if(name, |errno| errno != Errno::EFAULT)?;
-        if moved == length { Ok(()) } else { Err(Errno::EFAULT) }
+        let is_refused = matches!(moved, Err(Errno::EPERM | Errno::ENOSYS));
+        (!is_refused).then(|| moved.of_tracer_if(name, |errno| errno != Errno::EFAULT))
+    }
+
+    /// Moves up to `length` bytes by an `access` to `/proc/PID/mem`, and returns their number. That
+    /// file is slower than a system call, and ignores the protection of private pages.
+    #[cold]
+    fn transfer_by_file(
+        self,
+        length: usize,
+        access: impl FnOnce(File) -> io::Result<usize>,
+    ) -> Result<usize> {
+        use Errno::{EFAULT, EINVAL, EIO, ENOENT, ESRCH};
+        let moved =
+            File::options().read(true).write(true).open(self.proc_path("mem")).and_then(access);
+        let is_tracers = |errno| !matches!(errno, EINVAL | EIO | ENOENT);
+        match moved.of_tracer_if("access to /proc", is_tracers) {
+            Err(EINVAL | EIO) => Err(EFAULT),
+            Err(ENOENT) => Err(ESRCH),
+            // The file of a process that has ended is empty.
+            Ok(0) if length > 0 => Err(ESRCH),
+            moved => moved,
+        }
     }
 
     /// Waits for the thread's next stop, and returns the wait status.

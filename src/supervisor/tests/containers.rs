@@ -92,6 +92,7 @@ fn threads_have_the_same_schedule_and_times_as_outside() {
     for engine in ENGINES {
         assert_eq!(inside(engine, || run(&launch)), run(&launch), "{engine:?}");
     }
+    assert_eq!(inside(Engine::Docker20, || run(&launch)), run(&launch));
 }
 
 #[test]
@@ -181,6 +182,9 @@ fn a_program_may_change_its_user() {
         fs::remove_file(&private).unwrap();
         show(setgid(group));
         show(setegid(Gid::from_raw(7)));
+        // An older Linux resets an effective id that is not the real one, at an `exec` with
+        // `PR_SET_NO_NEW_PRIVS`.
+        show(setegid(group));
         show(setuid(user));
         show(setuid(Uid::from_raw(0)));
         assert!(Command::new("/usr/bin/id").status().unwrap().success());
@@ -189,18 +193,18 @@ fn a_program_may_change_its_user() {
     command.args(&launch.arguments).envs(launch.environment.clone());
     let on_linux = String::from_utf8(command.output().unwrap().stdout).unwrap();
     let [oldest, .., latest] = under_all_rules(&launch);
-    for (engine, launch) in ENGINES.into_iter().zip([latest, oldest]) {
-        assert_eq!(inside(engine, || lines(&launch)), Vec::from_iter(on_linux.lines()));
-        assert_eq!(inside(engine, || run(&launch)), run(&launch));
+    for (engine, launch) in
+        [(Engine::Docker, &latest), (Engine::Docker20, &latest), (Engine::Podman, &oldest)]
+    {
+        assert_eq!(inside(engine, || lines(launch)), Vec::from_iter(on_linux.lines()));
+        assert_eq!(inside(engine, || run(launch)), run(launch));
     }
 }
 
 #[test]
 fn a_refused_start_names_its_call_and_a_remedy() {
     use Sysno::*;
-    for call in
-        [ptrace, close_range, process_vm_readv, process_vm_writev, seccomp, memfd_create, mremap]
-    {
+    for call in [ptrace, close_range, seccomp, memfd_create, mremap] {
         let reason = inside(Engine::Docker, || {
             refuse(&[call], Errno::EPERM);
             availability().unwrap_err()
@@ -217,9 +221,9 @@ fn a_refused_start_names_its_call_and_a_remedy() {
 fn an_error_of_the_tracer_is_not_the_programs() {
     for (call, errno, operation) in [
         (Sysno::process_vm_readv, Errno::ENOMEM, "process_vm_readv"),
-        (Sysno::process_vm_writev, Errno::EPERM, "process_vm_writev"),
+        (Sysno::process_vm_writev, Errno::ENOMEM, "process_vm_writev"),
         (Sysno::pidfd_getfd, Errno::EMFILE, "pidfd_getfd"),
-        (Sysno::openat, Errno::EMFILE, "reading /proc"),
+        (Sysno::openat, Errno::EMFILE, "access to /proc"),
         (Sysno::tgkill, Errno::ENOMEM, "kill"),
         (Sysno::get_robust_list, Errno::EPERM, "get_robust_list"),
     ] {

@@ -91,7 +91,7 @@ pub(super) struct Descriptors {
 
 /// The numbers of the descriptors that the process of `thread` has open, in ascending order.
 pub(super) fn open_descriptors(thread: Pid) -> BTreeSet<i32> {
-    let entries = Tracee(thread).proc_path("fd").read_dir().of_tracer("reading /proc");
+    let entries = Tracee(thread).proc_path("fd").read_dir().of_tracer("access to /proc");
     let entries = entries.into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }

@@ -35,7 +35,7 @@ pub(super) enum Access {
 pub(super) fn own_link(tracee: Tracee, name: &Path) -> Result<PathBuf> {
     nix::fcntl::readlink(&tracee.proc_path(name))
         .map(PathBuf::from)
-        .of_tracer_if("reading /proc", |errno| errno == nix::Error::EACCES)
+        .of_tracer_if("access to /proc", |errno| errno == nix::Error::EACCES)
 }
 
 /// A system call that may change a file by its path, with its decoded arguments.

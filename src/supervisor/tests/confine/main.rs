@@ -1,4 +1,4 @@
-//! Runs a command under the default restrictions of a container: `confine docker|podman COMMAND`.
+//! Runs a command under the default restrictions of a container: `confine ENGINE COMMAND`.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod profile;
@@ -12,8 +12,9 @@ fn main() -> Result<(), String> {
     let words = Vec::from_iter(std::env::args().skip(1));
     let (engine, program, arguments) = match &words[..] {
         [engine, program, rest @ ..] if engine == "docker" => (Engine::Docker, program, rest),
+        [engine, program, rest @ ..] if engine == "docker20" => (Engine::Docker20, program, rest),
         [engine, program, rest @ ..] if engine == "podman" => (Engine::Podman, program, rest),
-        _ => return Err("usage: confine docker|podman COMMAND...".to_owned()),
+        _ => return Err("usage: confine docker|docker20|podman COMMAND...".to_owned()),
     };
     profile::confine(engine);
     Err(format!("{program}: {}", std::process::Command::new(program).args(arguments).exec()))

@@ -38,6 +38,8 @@ const PERSONALITIES: [u64; 5] = [0, 8, 0x2_0000, 0x2_0008, 0xffff_ffff];
 #[derive(Clone, Copy, Debug)]
 pub enum Engine {
     Docker,
+    /// Docker 20.10, as in Debian 12, which also refuses access to the memory of another process.
+    Docker20,
     Podman,
 }
 
@@ -73,6 +75,10 @@ pub fn confine(engine: Engine) {
         Engine::Docker => {
             refuse(&[clone3], Errno::ENOSYS);
             (REFUSED_BY_DOCKER, Errno::EPERM)
+        }
+        Engine::Docker20 => {
+            refuse(&[process_vm_readv, process_vm_writev], Errno::EPERM);
+            return confine(Engine::Docker);
         }
         Engine::Podman => (REFUSED_BY_PODMAN, Errno::ENOSYS),
     };
