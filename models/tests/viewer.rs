@@ -4,6 +4,7 @@
 //!
 //! Each visit also has to fail on pages with injected bugs.
 
+mod calls;
 mod runs;
 mod user;
 
@@ -63,10 +64,33 @@ fn the_viewer_shows_runs() {
         (&synthetic(runs::ring("node", 64, 63)), sees_64_lanes, &[]),
         (&synthetic(runs::ring("node", 1, 0)), sees_a_run_without_steps, &[]),
     ];
-    let mut user = User::new(&file);
-    for (page, visit, bugs) in visits {
+    makes_visits(&file, &visits);
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn the_viewer_shows_calls_and_folds_ticks() {
+    let folder = temporary();
+    let file = folder.path().join("page.html");
+    let checked = page(&file, &["check", "abd/hasty"]);
+    let simulated = page(&file, &["replay", "abd/hasty", "--seed", "7"]);
+    let synthetic = |run| with_run(&checked, &run);
+    let visits: [(&str, Visit, &[Bug]); 5] = [
+        (&simulated, calls::compares_two_distant_calls, calls::SEED_BUGS),
+        (&synthetic(runs::many_calls()), calls::moves_among_many_calls, calls::MANY_CALLS_BUGS),
+        (&synthetic(runs::faults(HOSTILE)), calls::sees_no_markup, &[]),
+        (&synthetic(runs::ring("node", 2, 2)), calls::finds_no_calls, &[]),
+        (&checked, calls::unfolds_ticks, calls::TICK_BUGS),
+    ];
+    makes_visits(&file, &visits);
+}
+
+/// Visits each page as it is, and then with each of its bugs.
+fn makes_visits(file: &Path, visits: &[(&str, Visit, &[Bug])]) {
+    let mut user = User::new(file);
+    for &(page, visit, bugs) in visits {
         let mut visited = |page: &str| {
-            std::fs::write(&file, page).expect("it can be written");
+            std::fs::write(file, page).expect("it can be written");
             user.opens("");
             visit(&mut user).and_then(|()| user.sees_no_error())
         };
@@ -226,7 +250,7 @@ fn follows_a_lasso(user: &mut User) -> Seen {
     user.reads("an undecided property", ".tv-property", "pending")?;
     user.reads("when a timer is due", ACTING, "heartbeat timer, due at time 5")?;
     user.counts("the band", ".tv-band", 1)?;
-    user.counts("the blocked links", ".tv-cut", 5)?;
+    user.counts("the blocked links", ".tv-band-top .tv-cut", 5)?;
     user.reads("who is cut from whom", &row(7), "blocks server 1 ↔ server 3")?;
     user.clicks_step(5)?;
     user.sees_rows("the past of an acknowledgement", &[2, 3, 5])?;

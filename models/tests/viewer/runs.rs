@@ -67,3 +67,24 @@ pub fn faults(word: &str) -> Value {
     run["calls"] = json!([call(1, false), call(2, true)]);
     run
 }
+
+/// 600 overlapping calls of three clients, with each outcome. Two distant ones are contradicting.
+pub fn many_calls() -> Value {
+    let mut run = ring("node", 3, 1_202);
+    let call = |index: usize| {
+        let (outcome, result) = match index {
+            0 => (Some("ok"), Some("failed")),
+            1 => (Some("failed"), None),
+            2 => (Some("unknown"), None),
+            599 => (None, None),
+            _ => (Some("ok"), Some("7")),
+        };
+        json!({
+            "id": format!("p{}#{}", index % 3, index / 3), "client": index % 3, "node": 0,
+            "op": "Read", "invoked": 2 * index + 1, "ended": outcome.map(|_| 2 * index + 6),
+            "outcome": outcome, "result": result, "contradicts": index == 100 || index == 500,
+        })
+    };
+    run["calls"] = (0..600).map(call).collect();
+    run
+}

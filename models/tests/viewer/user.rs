@@ -25,6 +25,7 @@ pub const LEFT: Key = ("ArrowLeft", 37);
 pub const UP: Key = ("ArrowUp", 38);
 pub const RIGHT: Key = ("ArrowRight", 39);
 pub const DOWN: Key = ("ArrowDown", 40);
+pub const C: Key = ("c", 67);
 pub const SLASH: Key = ("/", 191);
 
 const LAPTOP: (u32, u32) = (1366, 850);
@@ -120,6 +121,17 @@ impl User {
 
     pub fn counts(&mut self, what: &str, selector: &str, count: usize) -> Seen {
         self.finds(what, &format!("{}.length", visible(selector)), &json!(count))
+    }
+
+    /// Checks how many of the elements are on the screen from end to end, and not covered.
+    pub fn sees_on_screen(&mut self, what: &str, selector: &str, count: usize) -> Seen {
+        let is_whole = "(box => [box.left + 3, box.right - 3].every(x => \
+            e.contains(document.elementFromPoint(x, box.y + 9))))(e.getBoundingClientRect())";
+        self.finds(
+            what,
+            &format!("{}.filter(e => {is_whole}).length", visible(selector)),
+            &json!(count),
+        )
     }
 
     pub fn sees_lanes(&mut self, names: &[&str]) -> Seen {

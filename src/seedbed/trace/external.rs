@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::protocol::Outcome;
 use crate::world::verify::Violation;
 use crate::world::{NodeNames, Status};
 
@@ -38,6 +39,8 @@ pub struct ExternalRun {
     pub fields: Vec<Vec<[String; 2]>>,
     /// For each partition of the diagram, the links `[from, to]` that it blocks.
     pub blocked: Vec<Vec<[usize; 2]>>,
+    /// For each call of the diagram, how it has ended. Without that, the page has only its result.
+    pub outcomes: Vec<Option<Outcome<()>>>,
 }
 
 impl ExternalRun {
@@ -85,7 +88,7 @@ impl ExternalRun {
             "settings": self.settings, "timed": diagram.timed, "violation": violation,
             "notes": [], "cycle": null, "no_return": null, "values": [],
         });
-        data::add_diagram(&mut page, diagram, &self.node_names());
+        data::add_diagram(&mut page, diagram, &self.node_names(), &self.outcomes);
         page["steps"] =
             data::steps(diagram, |row| self.remarks[row].clone(), |row| self.updates(row));
         page["partitions"] = partitions.collect();

@@ -6,24 +6,28 @@ class TvControls {
     const { view } = viewer;
     this.viewer = viewer;
     this.view = view;
-    this.previous = this.arrow("previous", "Previous step", "M10 3L5 8L10 13", -1);
-    this.next = this.arrow("next", "Next step", "M6 3L11 8L6 13", 1);
+    this.previous = this.arrow("previous", "Previous", "M10 3L5 8L10 13", -1);
+    this.next = this.arrow("next", "Next", "M6 3L11 8L6 13", 1);
     const range = { type: "range", min: 0, max: view.run.last, "aria-label": "Step" };
     this.slider = tvHtml("input", "slider", [], range);
     this.slider.addEventListener("input", () => viewer.goTo(this.slider.valueAsNumber));
     this.position = tvHtml("span", "position");
     // The slider must not change its length while it is dragged.
     this.position.style.minWidth = `${8 + 2 * String(view.run.number(view.run.last)).length}ch`;
-    const search = { type: "search", placeholder: "Filter steps", "aria-label": "Filter steps" };
-    this.query = tvHtml("input", "query", [], search);
+    this.query = tvHtml("input", "query", [], { type: "search" });
     this.query.addEventListener("input", () => this.filter(this.query.value));
     this.menus = [
-      this.menu("lane-menu", "Lanes", () => this.laneChoices()),
+      this.menu("lane-menu of-steps", "Lanes", () => this.laneChoices()),
       this.menu("legend", "Legend", tvLegend),
     ];
+    this.toSteps = tvButton("to-steps", "Steps", () => viewer.switchTo("steps"));
+    this.toCalls = tvButton("to-calls", "Calls", () => viewer.switchTo("calls"));
+    const group = { role: "group", "aria-label": "View" };
     this.toolbar = tvHtml("div", "toolbar", [
+      view.run.trace.calls.length > 0 &&
+        tvHtml("div", "modes", [this.toSteps, this.toCalls], group),
       tvHtml("div", "stepper", [this.previous, this.next, this.slider, this.position]),
-      tvHtml("div", "filters", [this.query, this.foldSwitch(), ...this.menus]),
+      tvHtml("div", "filters", [this.query, this.foldSwitch(), this.tickSwitch(), ...this.menus]),
     ]);
     this.message = tvHtml("span", "", [], { role: "status" });
     this.foldRest = tvButton("link fold-rest", "", () => viewer.toggleRest());
@@ -34,10 +38,24 @@ class TvControls {
     this.statusLine = tvHtml("div", "status-line", [this.message, this.foldRest, this.clear]);
   }
 
+  /** Each of the two views has its own filter. */
+  filtered() {
+    return this.viewer.mode === "calls" ? this.viewer.calls : this.view;
+  }
+
+  showMode() {
+    const { mode } = this.viewer;
+    this.toSteps.ariaPressed = String(mode === "steps");
+    this.toCalls.ariaPressed = String(mode === "calls");
+    this.query.value = this.filtered().query;
+    this.query.placeholder = `Filter ${mode}`;
+    this.query.ariaLabel = this.query.placeholder;
+  }
+
   /** @param {string} query */
   filter(query) {
     this.query.value = query;
-    this.view.query = query;
+    this.filtered().query = query;
     this.viewer.rearrange();
   }
 
@@ -50,31 +68,31 @@ class TvControls {
   arrow(name, label, d, distance) {
     const size = { width: 16, height: 16, "aria-hidden": true };
     const icon = tvSvg("svg", "", size, [tvSvg("path", "", { d })]);
-    const move = () => this.viewer.goTo(this.view.stepAtDistance(distance));
+    const move = () => this.viewer.move(distance);
     return tvButton(`arrow ${name}`, icon, move, { "aria-label": label, title: label });
   }
 
-  /**
-   * @param {string} label
-   * @param {boolean} isChecked
-   * @param {(isChecked: boolean) => void} onChange
-   */
-  checkbox(label, isChecked, onChange) {
-    const box = tvHtml("input", "", [], { type: "checkbox" });
-    box.checked = isChecked;
-    box.addEventListener("change", () => onChange(box.checked));
-    return { box, label: tvHtml("label", "choice", [box, label]) };
+  tickSwitch() {
+    const { view } = this;
+    if (!view.run.trace.steps.some((_, step) => view.isFoldedTick(step))) return null;
+    const { label } = tvCheckbox("Fold ticks", view.foldsTicks, (isChecked) => {
+      view.foldsTicks = isChecked;
+      this.viewer.rearrange();
+    });
+    return tvFill(label, "ticks of-steps", [], { title: "Show the time beside the next step" });
   }
 
   foldSwitch() {
     const { view } = this;
     if (view.run.trace.steps.every((step) => step.matters)) return null;
-    const { label } = this.checkbox("Fold", view.foldsIrrelevant, (isChecked) => {
+    const { label } = tvCheckbox("Fold", view.foldsIrrelevant, (isChecked) => {
       view.foldsIrrelevant = isChecked;
       view.unfolded.clear();
       this.viewer.rearrange();
     });
-    return tvFill(label, "folds", [], { title: "Fold the steps that don't lead to the violation" });
+    return tvFill(label, "folds of-steps", [], {
+      title: "Fold the steps that don't lead to the violation",
+    });
   }
 
   /**
@@ -115,7 +133,7 @@ class TvControls {
       this.viewer.rearrange();
     };
     const choices = nodes.map((node) =>
-      this.checkbox(run.name(node), true, (isShown) => show([node], isShown)),
+      tvCheckbox(run.name(node), true, (isShown) => show([node], isShown)),
     );
     const all = tvButton("link", "Show all", () => show(nodes, true));
     const none = tvButton("link", "Hide all", () => show(nodes, false));
@@ -130,8 +148,8 @@ class TvControls {
     this.slider.setAttribute("aria-valuetext", `${position}: ${run.trace.steps[step].text}`);
     this.position.textContent = position;
     // A button with the attribute `disabled` would lose the focus.
-    this.previous.setAttribute("aria-disabled", String(view.stepAtDistance(-1) === step));
-    this.next.setAttribute("aria-disabled", String(view.stepAtDistance(1) === step));
+    this.previous.setAttribute("aria-disabled", String(!this.viewer.canMove(-1)));
+    this.next.setAttribute("aria-disabled", String(!this.viewer.canMove(1)));
     const message = this.status();
     if (this.message.textContent !== message) this.message.textContent = message;
     this.foldRest.textContent = causes?.foldsRest ? "Unfold the rest" : "Fold the rest";

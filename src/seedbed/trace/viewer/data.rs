@@ -2,13 +2,14 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, Outcome};
 use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, Row};
 use crate::trace::listing::Listing;
 use crate::trace::{ReplayedRun, step};
 use crate::world::panics::catch;
 use crate::world::{
-    self, Armed, Disk, FileRow, FileRowKind, Interval, Liveness, NodeNames, Wording, Words, World,
+    self, Armed, Disk, FileRow, FileRowKind, Interval, Liveness, NodeNames, Transition,
+    TransitionKind, Wording, Words, World,
 };
 
 use super::headline;
@@ -25,8 +26,7 @@ pub(crate) struct Heading<'a> {
 pub(crate) fn data(heading: &Heading<'_>, replayed: &ReplayedRun, listing: &Listing) -> Value {
     let diagram = listing.diagram().expect("a replayed run has a diagram");
     let wording = Wording::of(&replayed.path[0].0);
-    let run = Run { replayed, diagram, wording: &wording };
-    let mut values = Values::new(&wording);
+    let run = Run { path: &replayed.path, diagram, wording: &wording, states_from: 0 };
     let violation = replayed.violation.as_ref().map(|violation| {
         let (property, reason) = (&violation.property, listing.reason(&violation.clone().into()));
         let headline = headline::of_finding(&run.world(0).system.instance, violation, diagram);
@@ -45,23 +45,50 @@ pub(crate) fn data(heading: &Heading<'_>, replayed: &ReplayedRun, listing: &List
         "cycle": cycle,
         "no_return": diagram.no_return,
     });
-    // `json!` would copy these long lists.
-    add_diagram(&mut data, diagram, &wording.names);
-    data["steps"] = run.steps(&mut values);
+    run.add_to(&mut data);
     for row in (0..diagram.rows.len()).filter(|row| !listing.files(*row).is_empty()) {
         data["steps"][row]["files"] = listing.files(row).iter().map(file_row).collect();
     }
-    data["partitions"] = diagram.partitions.iter().map(|it| run.partition(it)).collect();
-    data["properties"] = run.properties(listing.also_violated());
-    data["values"] = json!(values.entries);
+    let violated = replayed.violation.as_ref().map(|it| it.property.as_str());
+    data["properties"] = run.properties(violated, listing.also_violated());
     data
 }
 
-/// Adds the nodes, messages and calls of a diagram.
-pub(crate) fn add_diagram(data: &mut Value, diagram: &Diagram, names: &NodeNames) {
+/// The data of a path in the explorer, which has its own heading and properties. Only the last two
+/// rows have states, because the explorer shows only what the last step has changed.
+#[cfg(feature = "stateright")]
+pub(crate) fn data_of_path(
+    path: &[(World, Option<Transition>)],
+    diagram: &Diagram,
+    violation: Option<&world::Finding>,
+) -> Value {
+    let wording = Wording::of(&path[0].0);
+    let violation = violation.map(
+        |it| json!({ "property": it.property, "headline": null, "reason": "", "details": [] }),
+    );
+    let mut data = json!({
+        "scenario": "", "about": "", "origin": "", "settings": "", "notes": [], "properties": [],
+        "timed": diagram.timed, "violation": violation, "cycle": null,
+        "no_return": diagram.no_return,
+    });
+    let states_from = diagram.rows.len().saturating_sub(2);
+    Run { path, diagram, wording: &wording, states_from }.add_to(&mut data);
+    data
+}
+
+/// Adds the nodes, messages and calls of a diagram. `outcomes` has the outcome of each call.
+pub(crate) fn add_diagram(
+    data: &mut Value,
+    diagram: &Diagram,
+    names: &NodeNames,
+    outcomes: &[Option<Outcome<()>>],
+) {
     let node = |node: usize| json!({ "name": names.name(node), "id": format!("n{node}") });
     let calls = diagram.calls.iter().enumerate();
-    let calls = calls.map(|(index, it)| call(it, diagram.contradicting.contains(&index)));
+    let calls = calls.map(|(index, it)| {
+        let outcome = outcomes.get(index).copied().flatten();
+        call(it, outcome, diagram.contradicting.contains(&index))
+    });
     data["nodes"] = (0..diagram.nodes).map(node).collect();
     data["messages"] = diagram.messages.iter().map(message).collect();
     data["calls"] = calls.collect();
@@ -115,11 +142,16 @@ fn message(message: &Message) -> Value {
     with_optional(object, [("duplicate", json!(copy))])
 }
 
-fn call(call: &Call, contradicts: bool) -> Value {
+fn call(call: &Call, outcome: Option<Outcome<()>>, contradicts: bool) -> Value {
+    let outcome = outcome.map(|outcome| match outcome {
+        Outcome::Ok(()) => "ok",
+        Outcome::Failed => "failed",
+        Outcome::Unknown => "unknown",
+    });
     let (ended, result) = call.end.clone().unzip();
     let object = json!({
         "id": call.name, "client": call.client, "node": call.node, "op": call.op,
-        "invoked": call.from, "ended": ended, "result": result,
+        "invoked": call.from, "ended": ended, "result": result, "outcome": outcome,
     });
     with_optional(object, [("contradicts", json!(contradicts))])
 }
@@ -147,15 +179,50 @@ fn kind_name(kind: Kind) -> &'static str {
 }
 
 struct Run<'a> {
-    replayed: &'a ReplayedRun,
+    path: &'a [(World, Option<Transition>)],
     diagram: &'a Diagram,
     wording: &'a Wording<'a>,
+    /// The first row whose states and disks are described.
+    states_from: usize,
 }
 
 impl Run<'_> {
     /// The world after a row of the diagram.
     fn world(&self, row: usize) -> &World {
-        &self.replayed.path[self.diagram.rows[row].step].0
+        &self.path[self.diagram.rows[row].step].0
+    }
+
+    /// Adds the long lists, which `json!` would copy.
+    fn add_to(&self, data: &mut Value) {
+        let mut values = Values::new(self.wording);
+        let outcomes = Vec::from_iter(self.diagram.calls.iter().map(|call| self.outcome(call)));
+        add_diagram(data, self.diagram, &self.wording.names, &outcomes);
+        // In a world, only a call that succeeds has a result.
+        for call in (0..outcomes.len()).filter(|call| outcomes[*call] != Some(Outcome::Ok(()))) {
+            data["calls"][call]["result"] = Value::Null;
+        }
+        data["steps"] = self.steps(&mut values);
+        data["partitions"] = self.diagram.partitions.iter().map(|it| self.partition(it)).collect();
+        data["values"] = json!(values.entries);
+    }
+
+    /// How a call has ended. `None` if it is pending.
+    fn outcome(&self, call: &Call) -> Option<Outcome<()>> {
+        let (row, _) = call.end.as_ref()?;
+        let clients = &self.world(*row).system.clients;
+        let action = self.path[self.diagram.rows[*row].step - 1].1.as_ref()?;
+        // A client gives up its pending call when it makes a final call.
+        if let TransitionKind::Call(next, ..) = action.kind
+            && call.from < *row
+            && usize::from(next.process.0) % clients.len() == call.client
+        {
+            return Some(Outcome::Unknown);
+        }
+        Some(match clients[call.client].last {
+            Some((_, Outcome::Ok(_))) => Outcome::Ok(()),
+            Some((_, Outcome::Failed)) => Outcome::Failed,
+            Some((_, Outcome::Unknown)) | None => Outcome::Unknown,
+        })
     }
 
     fn steps(&self, values: &mut Values<'_>) -> Value {
@@ -167,7 +234,7 @@ impl Run<'_> {
     }
 
     fn remarks(&self, step: usize) -> Vec<String> {
-        match &self.replayed.path[..=step] {
+        match &self.path[..=step] {
             [.., (before, Some(action)), (after, _)] => step::remarks(before, action, after),
             _ => step::start(self.world(0)).results,
         }
@@ -183,15 +250,17 @@ impl Run<'_> {
         if old.map(|old| old.status) != Some(new.status) {
             set("status", json!(format!("{:?}", new.status).to_lowercase()));
         }
-        if old.map(|old| old.state) != Some(new.state) {
+        let has_states = row >= self.states_from;
+        let old = old.filter(|_| row > self.states_from);
+        if has_states && old.map(|old| old.state) != Some(new.state) {
             set("state", json!(new.state.map(|state| values.index(state))));
         }
-        if old.map(world::Node::durable) != Some(new.durable()) {
+        if has_states && old.map(world::Node::durable) != Some(new.durable()) {
             let machine = after.system.instance.machine();
             let has_disk = new.durable() != Disk::EMPTY || machine.words(Disk::EMPTY) != "()";
             set("disk", json!(has_disk.then(|| values.index(new.durable()))));
         }
-        if old.map(unsynced) != Some(unsynced(new)) {
+        if has_states && old.map(unsynced) != Some(unsynced(new)) {
             set("unsynced", json!(unsynced(new).map(|disk| values.index(disk))));
         }
         // A tick changes the remaining time of every timer, but not the tick at which it is due.
@@ -231,8 +300,7 @@ impl Run<'_> {
     }
 
     /// The scenario's properties, and a built-in one if the run violates it.
-    fn properties(&self, also_violated: &[&str]) -> Value {
-        let violated = self.replayed.violation.as_ref().map(|it| it.property.as_str());
+    fn properties(&self, violated: Option<&str>, also_violated: &[&str]) -> Value {
         let last = self.diagram.rows.len() - 1;
         let own = &self.world(0).system.instance.properties;
         let listed = own.iter().enumerate().map(|(index, property)| {

@@ -89,7 +89,7 @@ class TvDiagram {
 
   scrolled() {
     const { scrollTop } = this.element;
-    if (this.heights.length <= tvFewRows) return;
+    if (this.element.clientWidth === 0 || this.heights.length <= tvFewRows) return;
     if (Math.abs(scrollTop - this.drawnScrollTop) < tvOverscan / 3) return;
     const anchor = this.rowAt(scrollTop);
     this.place(anchor, this.tops[anchor] - scrollTop);
@@ -99,7 +99,7 @@ class TvDiagram {
   /** Scrolls the current step into view, and paints. */
   reveal() {
     const { view, element } = this;
-    if (this.heights.length !== view.rows.length) return;
+    if (element.clientWidth === 0 || this.heights.length !== view.rows.length) return;
     const index = Math.min(view.rowFrom(view.step), view.rows.length - 1);
     // The first pass measures the row, and the second uses its real height.
     for (let pass = 0; pass < 2 && index >= 0; pass++) {
@@ -192,7 +192,10 @@ class TvDiagram {
       run.trace.steps[row.first].matters ? "" : "irrelevant",
     ];
     const number = tvHtml("div", "number", [isFold ? "⋮" : String(run.number(row.first))]);
-    const label = tvHtml("div", "label", tvRowLabel(this.view, row));
+    const time = this.view.timeAfterFoldedTicks(index);
+    const clock = time !== null && tvHtml("span", "time", [`time ${time}`]);
+    if (clock) classes.push("after-ticks");
+    const label = tvHtml("div", "label", [clock, ...tvRowLabel(this.view, row)]);
     const element = tvHtml("div", classes.join(" "), [number, label], {
       id: this.idPrefix + row.first,
       role: "option",
@@ -201,9 +204,7 @@ class TvDiagram {
       "data-index": row.first,
     });
     for (const partition of isFold ? [] : run.partitionsAt[row.first]) {
-      const { sides, cuts } = run.shape(partition);
-      const drawn = sides || cuts.length > tvMostListed ? 1 : cuts.length;
-      element.style.minHeight = `${tvRowHeight + drawn * tvCutPitch}px`;
+      element.style.minHeight = `${tvRowHeight + tvPartitionHeight(run.shape(partition))}px`;
     }
     return element;
   }

@@ -58,6 +58,18 @@ function tvButton(classes, content, onClick, attributes = {}) {
 }
 
 /**
+ * @param {string} label
+ * @param {boolean} isChecked
+ * @param {(isChecked: boolean) => void} onChange
+ */
+function tvCheckbox(label, isChecked, onChange) {
+  const box = tvHtml("input", "", [], { type: "checkbox" });
+  box.checked = isChecked;
+  box.addEventListener("change", () => onChange(box.checked));
+  return { box, label: tvHtml("label", "choice", [box, label]) };
+}
+
+/**
  * As in `1 step` and `10,000 steps`.
  * @param {number} count
  * @param {string} noun

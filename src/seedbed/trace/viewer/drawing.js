@@ -16,8 +16,6 @@ const tvMostPassingMessages = 24;
 const tvLongArrow = 600;
 /** With more lanes than this, a line leads from each event to its label. */
 const tvFewLanes = 7;
-/** The vertical distance between the links that are drawn for a partition, in pixels. */
-const tvCutPitch = 9;
 
 /** Paths around the origin. */
 const tvGlyphs = {
@@ -100,48 +98,8 @@ class TvDrawing {
   partition(partition) {
     const span = this.span(partition.begins, partition.heals);
     if (!span) return null;
-    const { margin, width } = this.lanes;
-    const { sides, cuts } = this.run.shape(partition);
-    const band = tvSvg("rect", "band", { ...span, x: margin, width: width - margin - 4, rx: 4 });
-    const title = tvSvg("title", "", {}, [`partition: ${partition.text}`]);
-    const begins = this.window.y(partition.begins);
-    const parts = sides ? this.sides(sides, span, begins) : [];
-    if (!sides && cuts.length <= tvMostListed && this.hasRow(partition.begins)) {
-      parts.push(...cuts.flatMap((cut, index) => this.cut(cut, begins + (index + 1) * tvCutPitch)));
-    }
-    return tvSvg("g", "partition", {}, [title, band, ...parts]);
-  }
-
-  /**
-   * A wall between neighbours on different sides, and on each lane the name of its side.
-   * @param {NodeIndex[][]} sides
-   * @param {{ y: number, height: number }} span
-   * @param {number} begins
-   */
-  sides(sides, span, begins) {
-    const { shown, pitch } = this.lanes;
-    const sideOf = shown.map((node) => sides.findIndex((side) => side.includes(node)));
-    return shown.flatMap((node, place) => {
-      const x = this.lanes.x[node] ?? 0;
-      const name = tvSvg("text", "side", { x, y: begins + 13 }, [tvSideName(sideOf[place])]);
-      if (place === 0 || sideOf[place] === sideOf[place - 1]) return [name];
-      return [name, tvSvg("path", "wall", { d: `M${x - pitch / 2} ${span.y}v${span.height}` })];
-    });
-  }
-
-  /**
-   * @param {TvCut} cut
-   * @param {number} y
-   */
-  cut({ from, to, both }, y) {
-    const [start, end] = [this.lanes.x[from], this.lanes.x[to]];
-    if (start === null || end === null) return [];
-    const degrees = end > start ? 0 : 180;
-    return [
-      tvSvg("path", "cut", { d: `M${start} ${y}H${end}` }),
-      both ? tvGlyph("stop", { x: end, y }) : tvGlyph("head", { x: end, y }, "", degrees),
-      tvGlyph("stop", { x: start, y }),
-    ];
+    const drawing = new TvPartitionDrawing(this.lanes, partition);
+    return drawing.draw(this.window, span, this.hasRow(partition.begins));
   }
 
   /** @param {TvOutage} outage */
@@ -168,7 +126,7 @@ class TvDrawing {
     ];
     const x = lane + 6 + (this.lanes.slots.get(call) ?? 0) * tvBarPitch;
     const box = { x, y: span.y - 4, width: 3, height: span.height + 8, rx: 1.5 };
-    const text = call.ended === null ? `${call.id} ${call.op} is pending` : tvResultText(call);
+    const text = tvResultText(call);
     const attributes = { ...box, "data-index": call.ended ?? call.invoked };
     return tvSvg("rect", classes.join(" "), attributes, [tvSvg("title", "", {}, [text])]);
   }

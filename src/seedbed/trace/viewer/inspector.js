@@ -8,11 +8,14 @@ const tvMostInFlight = 30;
 const tvShortField = 20;
 
 class TvInspector {
-  /** @param {TvView} view */
-  constructor(view) {
+  /**
+   * @param {TvView} view
+   * @param {Map<string, boolean>} toggled
+   */
+  constructor(view, toggled = new Map()) {
     this.view = view;
     this.run = view.run;
-    this.trees = new TvTrees(view.run.trace.values);
+    this.trees = new TvTrees(view.run.trace.values, toggled);
     this.nodes = this.section("nodes", "The step, and the nodes after it");
     this.flights = this.section("flights", "Messages in flight");
     this.properties = this.section("properties", "Properties");
@@ -39,30 +42,47 @@ class TvInspector {
     section.scrollTop = 0;
   }
 
-  show() {
+  /** @param {(call: Call) => void} onCall Follows a link to the bar of a call. */
+  show(onCall) {
+    const cards = this.cards(this.run.trace.nodes.length <= tvFewNodes);
+    this.replace(this.nodes, [this.summary(onCall), ...cards]);
+    this.showFlights(tvMostInFlight);
+    this.showProperties();
+  }
+
+  /**
+   * A card for each node. Those that the step involves come first, and are open.
+   * @param {boolean} areOthersOpen
+   */
+  cards(areOthersOpen) {
     const { step, hiddenLanes } = this.view;
     const { node: acting, updates = [] } = this.run.trace.steps[step];
     const changed = step === 0 ? [] : updates.map((update) => update.node);
     const first = new Set(acting === null ? changed : [acting, ...changed]);
     const others = [...this.run.trace.nodes.keys()].filter((node) => !first.has(node));
-    const cards = [...first, ...others.filter((node) => !hiddenLanes.has(node))].map((node) =>
-      this.card(node, first.has(node)),
+    return [...first, ...others.filter((node) => !hiddenLanes.has(node))].map((node) =>
+      this.card(node, first.has(node), areOthersOpen),
     );
-    this.replace(this.nodes, [this.summary(), ...cards]);
-    this.showFlights(tvMostInFlight);
-    this.showProperties();
   }
 
-  summary() {
+  /** @returns {TvNote[]} */
+  partitionNotes() {
+    const partition = this.run.partitionAfter(this.view.step);
+    if (!partition) return [];
+    const text = `partition: ${tvPartitionText(this.run, partition, tvMostListed)}`;
+    return [{ kind: "fault", text }];
+  }
+
+  /** @param {(call: Call) => void} onCall */
+  summary(onCall) {
     const { run } = this;
     const { step } = this.view;
     const { number, time } = run.trace.steps[step];
     const notes = tvNotes(run, step, Infinity);
-    const partition = run.partitionAfter(step);
-    if (partition && partition.begins < step) {
-      const text = `partition: ${tvPartitionText(run, partition, tvMostListed)}`;
-      notes.push({ kind: "fault", text });
-    }
+    if (run.partitionsAt[step].length === 0) notes.push(...this.partitionNotes());
+    const links = [...new Set([...run.returnedAt[step], ...run.invokedAt[step]])].map((call) =>
+      tvHtml("div", "", [tvButton("link to-call", `Show the call ${call.id}`, () => onCall(call))]),
+    );
     const title = run.trace.timed ? `Step ${number}, time ${time}` : `Step ${number}`;
     const lines = tvRemarks(run, step).map((remark) => tvHtml("div", "remark", [remark]));
     const all = tvHtml("summary", "remark", [tvCount(lines.length, "remark")]);
@@ -72,14 +92,16 @@ class TvInspector {
       ...tvFileRows(run.trace.steps[step]),
       ...(lines.length > 3 ? [this.trees.disclosure("remarks", all, false, () => lines)] : lines),
       tvNoteList(notes),
+      ...links,
     ]);
   }
 
   /**
    * @param {NodeIndex} node
    * @param {boolean} isInvolved
+   * @param {boolean} isOpen
    */
-  card(node, isInvolved) {
+  card(node, isInvolved, isOpen) {
     const { run, trees } = this;
     const { step } = this.view;
     const now = run.nodeAfter(node, step);
@@ -93,7 +115,6 @@ class TvInspector {
       tvHtml("span", "opening", [type]),
       tvHtml("span", `status ${now.status}`, [status]),
     ]);
-    const isOpen = run.trace.nodes.length <= tvFewNodes;
     const contents = () => [...this.memory(old, now), this.surroundings(old, now)];
     const card = trees.disclosure(`${node}`, summary, isInvolved, contents, isOpen);
     const isActing = node === run.trace.steps[step].node;

@@ -56,9 +56,16 @@ function tvSideName(side) {
 }
 
 /** @param {Call} call */
-function tvResultText({ id, op, result }) {
-  if (result === "?") return `${id} ${op} ends with an unknown outcome`;
-  return result === "failed" ? `${id} ${op} fails` : `${id} ${op} returns ${result}`;
+function tvOutcomeText({ ended, outcome, result }) {
+  if (ended === null) return "is pending";
+  if (outcome === "ok" || !outcome) return `returns ${result}`;
+  const verb = outcome === "failed" ? "fails" : "ends with an unknown outcome";
+  return result === null ? verb : `${verb}: ${result}`;
+}
+
+/** @param {Call} call */
+function tvResultText(call) {
+  return `${call.id} ${call.op} ${tvOutcomeText(call)}`;
 }
 
 /**

@@ -38,7 +38,10 @@ function tvLegend() {
     ["Home, End", "first or last step"],
     ["Enter", "highlight the causes, or unfold"],
     ["Escape", "clear the highlight"],
-    ["/", "filter the steps"],
+    ["/", "filter the steps or the calls"],
+    ["C", "switch between steps and calls"],
+    ["← →, ↑ ↓ in Calls", "another call, another client"],
+    ["Enter in Calls", "go to the invocation"],
   ];
   const items = symbols.map(([symbol, meaning]) => {
     const picture = tvSvg("svg", "", { width: 38, height: 18, "aria-hidden": true }, [symbol]);

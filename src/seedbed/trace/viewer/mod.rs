@@ -1,12 +1,13 @@
 //! The trace viewer: one self-contained HTML page that steps through a run.
 //!
 //! `data.rs` describes the run as JSON, whose types are in `trace.d.ts`. The scripts and the style
-//! sheets are files of their own, and are copied into each page.
+//! sheets are files of their own, and are copied into each page. The explorer uses them for its
+//! diagram and its state trees.
 //!
-//! A step is grey or folded only if a replay without all such steps, in which the same time passes,
-//! still violates the property. No step is grey in a deadlock, or in a violation of liveness or at
-//! quiescence. With files, the page has a row for each operation, and marks a failed one and the
-//! point of a crash. Step 0 has what each boot did.
+//! A step other than a tick is grey or folded only if a replay without all such steps, in which the
+//! same time passes, still violates the property. No step is grey in a deadlock, or in a violation
+//! of liveness or at quiescence. With files, the page has a row for each operation, and marks a
+//! failed one and the point of a crash. Step 0 has what each boot did.
 
 pub(super) mod data;
 pub(super) mod headline;
@@ -16,6 +17,8 @@ use serde_json::Value;
 
 use crate::judge::report::markup::{self, Assets};
 
+#[cfg(feature = "stateright")]
+pub(crate) use data::data_of_path;
 pub(crate) use data::{Heading, data};
 
 /// The viewer's style sheets, and its scripts in the order in which they run.
@@ -23,6 +26,7 @@ pub(crate) const ASSETS: Assets<'static> = Assets {
     styles: &[
         include_str!("viewer.css"),
         include_str!("diagram.css"),
+        include_str!("calls.css"),
         include_str!("inspector.css"),
     ],
     scripts: &[
@@ -31,8 +35,11 @@ pub(crate) const ASSETS: Assets<'static> = Assets {
         include_str!("rows.js"),
         include_str!("labels.js"),
         include_str!("lanes.js"),
+        include_str!("partitions.js"),
         include_str!("drawing.js"),
         include_str!("diagram.js"),
+        include_str!("timeline.js"),
+        include_str!("calls.js"),
         include_str!("tree.js"),
         include_str!("inspector.js"),
         include_str!("heading.js"),

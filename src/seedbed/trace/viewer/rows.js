@@ -12,17 +12,33 @@ const tvLongRun = 40;
 /** A fold of fewer steps would save no room. */
 const tvShortestFold = 3;
 
+/**
+ * The phrases of a filter. A number stays with the word before it, so that `server 2` doesn't find
+ * `server 1 ... term: 2`.
+ * @param {string} query
+ */
+function tvPhrases(query) {
+  /** @type {string[]} */
+  const phrases = [];
+  for (const word of query.toLowerCase().split(/\s+/).filter(Boolean)) {
+    const continues = phrases.length > 0 && /^\d+$/.test(word);
+    phrases.push(continues ? `${phrases.pop()} ${word}` : word);
+  }
+  return phrases;
+}
+
 /** What the user has chosen to see. */
 class TvView {
   /** @param {TvRun} run */
-  constructor(run) {
+  constructor(run, folds = true) {
     this.run = run;
     /** @type {StepIndex} */
     this.step = run.last;
     /** @type {Set<NodeIndex>} */
     this.hiddenLanes = new Set();
     this.query = "";
-    this.foldsIrrelevant = run.last > tvLongRun;
+    this.foldsIrrelevant = folds && run.last > tvLongRun;
+    this.foldsTicks = folds;
     /** @type {Set<StepIndex>} */
     this.unfolded = new Set();
     /** @type {{ of: StepIndex, past: Uint8Array, foldsRest: boolean } | null} */
@@ -38,8 +54,7 @@ class TvView {
 
   /** Makes the rows anew, after a change of the filters or the folds. */
   arrange() {
-    const words = this.query.toLowerCase().split(/\s+/).filter(Boolean);
-    const phrases = this.keepNamesWhole(words);
+    const phrases = tvPhrases(this.query);
     const passing = [...this.run.trace.steps.keys()].filter(
       (step) => this.isOnShownLane(step) && phrases.every((it) => this.mentions(step, it)),
     );
@@ -49,7 +64,7 @@ class TvView {
     let foldable = [];
     for (const step of passing) {
       // A search shows all that it finds.
-      if (words.length === 0 && this.isFoldable(step)) {
+      if (phrases.length === 0 && this.isFoldable(step)) {
         foldable.push(step);
         continue;
       }
@@ -58,20 +73,35 @@ class TvView {
       this.rows.push({ first: step, last: step, count: 1 });
     }
     this.addFold(foldable);
+    if (phrases.length > 0) return;
+    this.rows = this.rows.filter(
+      ({ first, count }) => count > 1 || first === this.step || !this.isFoldedTick(first),
+    );
   }
 
   /**
-   * Joins a number to the word before it, so that `server 2` doesn't find `server 1 ... term: 2`.
-   * @param {string[]} words
+   * Whether a step is a tick that has a row only while it is the current step.
+   * @param {StepIndex} index
    */
-  keepNamesWhole(words) {
-    /** @type {string[]} */
-    const phrases = [];
-    for (const word of words) {
-      const continues = phrases.length > 0 && /^\d+$/.test(word);
-      phrases.push(continues ? `${phrases.pop()} ${word}` : word);
-    }
-    return phrases;
+  isFoldedTick(index) {
+    const { kind, decisive } = this.run.trace.steps[index];
+    return this.foldsTicks && kind === "time" && !decisive && !this.isLandmark(index);
+  }
+
+  /** @param {StepIndex} index */
+  isLandmark(index) {
+    return [this.run.noReturn, this.run.trace.cycle, this.run.last].includes(index);
+  }
+
+  /**
+   * The time of a row, if ticks without a row of their own have passed since the row before it.
+   * @param {number} index
+   */
+  timeAfterFoldedTicks(index) {
+    const { steps, timed } = this.run.trace;
+    if (!timed || !this.foldsTicks || index === 0) return null;
+    const { kind, time } = steps[this.rows[index].first];
+    return kind !== "time" && time > steps[this.rows[index - 1].first].time ? time : null;
   }
 
   /** @param {StepIndex[]} steps */
@@ -105,11 +135,10 @@ class TvView {
 
   /** @param {StepIndex} index */
   isFoldable(index) {
-    const { steps, cycle } = this.run.trace;
+    const { steps } = this.run.trace;
     if (index === 0 || this.unfolded.has(index)) return false;
     if (this.causes?.foldsRest) return !this.causes.past[index];
-    const landmarks = [this.run.noReturn, cycle, this.run.last];
-    if (!this.foldsIrrelevant || landmarks.includes(index)) return false;
+    if (!this.foldsIrrelevant || this.isLandmark(index)) return false;
     // Every tick matters, but one that follows an irrelevant step would only split a fold.
     return !steps[steps[index].kind === "time" ? index - 1 : index].matters;
   }

@@ -108,8 +108,10 @@ interface Call {
   op: string;
   invoked: StepIndex;
   ended: StepIndex | null;
-  /** The return value, `failed`, or `?` for an unknown outcome. */
+  /** The return value, or the error of a program. */
   result: string | null;
+  /** `null` if the call is pending, or if the run records only its result. */
+  outcome: "ok" | "failed" | "unknown" | null;
   /** Whether it is one of the calls that contradict each other. */
   contradicts?: true;
 }

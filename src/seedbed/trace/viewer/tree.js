@@ -17,11 +17,13 @@ const tvPreviewLength = 160;
 const tvMostParts = 24;
 
 class TvTrees {
-  /** @param {Value[]} values */
-  constructor(values) {
+  /**
+   * @param {Value[]} values
+   * @param {Map<string, boolean>} toggled What the user has opened or closed, in any step.
+   */
+  constructor(values, toggled) {
     this.values = values;
-    /** @type {Map<string, boolean>} What the user has opened or closed. It lasts over the steps. */
-    this.toggled = new Map();
+    this.toggled = toggled;
   }
 
   /**

@@ -1,9 +1,12 @@
 // The viewer of a run. It connects the parts, and handles the keyboard.
 
+/** @typedef {"steps" | "calls"} TvMode */
 /**
  * @typedef {object} TvOptions
  * @property {number} [step] The number of the step to show first; by default the last one.
- * @property {(number: number) => void} [onStep] Is called when the user goes to another step.
+ * @property {(number: number, mode: TvMode) => void} [onStep] Is called when the user goes to
+ *   another step or view.
+ * @property {TvMode} [mode] The view to show first; by default the steps.
  */
 
 /** @type {Record<string, number | undefined>} The number of rows by which each key moves. */
@@ -28,12 +31,21 @@ class TvViewer {
     this.onStep = options.onStep;
     this.run = new TvRun(trace);
     this.view = new TvView(this.run);
+    /** @type {TvMode} */
+    this.mode = "steps";
+    this.calls = new TvCalls(this);
     this.heading = new TvHeading(this.run, (number) => this.jumpTo(number));
     this.controls = new TvControls(this);
     this.diagram = new TvDiagram(this.view, (step) => this.activate(step));
     this.inspector = new TvInspector(this.view);
     const left = tvHtml("div", "left", [this.diagram.element, this.controls.statusLine]);
-    const parts = [this.heading.element, this.controls.toolbar, left, this.inspector.element];
+    const parts = [
+      this.heading.element,
+      this.controls.toolbar,
+      left,
+      this.inspector.element,
+      this.calls.element,
+    ];
     // A click anywhere in the viewer keeps the focus in it, and so the keys keep working.
     this.root = tvHtml("div", "", [tvHtml("div", "frame", parts)], { class: "tv", tabindex: -1 });
     this.root.addEventListener("keydown", (event) => {
@@ -42,48 +54,113 @@ class TvViewer {
       event.stopPropagation();
     });
     if (options.step !== undefined) this.view.step = this.run.stepNumbered(options.step);
+    this.view.arrange();
     this.unfoldAround(this.view.step);
+    this.setMode(options.mode ?? "steps");
     parent.replaceChildren(this.root);
     this.size = "";
     this.showStep();
     this.resized();
     this.observer = new ResizeObserver(() => this.resized());
     this.observer.observe(this.diagram.element, { box: "border-box" });
+    this.observer.observe(this.calls.element);
   }
 
   resized() {
     this.heading.resized();
-    const { offsetWidth, offsetHeight } = this.diagram.element;
-    const size = `${offsetWidth} ${offsetHeight}`;
-    if (size !== this.size) this.diagram.rebuild();
+    const { offsetWidth, offsetHeight } = this.shownPart().element;
+    const size = `${this.mode} ${offsetWidth} ${offsetHeight}`;
+    if (size !== this.size) this.shownPart().rebuild();
     this.size = size;
+    this.controls.show();
+  }
+
+  shownPart() {
+    return this.mode === "calls" ? this.calls : this.diagram;
   }
 
   focus() {
-    this.diagram.element.focus({ preventScroll: true });
+    const element = this.mode === "calls" ? this.calls.chart : this.diagram.element;
+    element.focus({ preventScroll: true });
+  }
+
+  /** @param {TvMode} mode */
+  setMode(mode) {
+    this.mode = this.run.trace.calls.length > 0 ? mode : "steps";
+    this.root.dataset.mode = this.mode;
+    this.controls.showMode();
+  }
+
+  /** @param {TvMode} mode */
+  switchTo(mode) {
+    if (mode !== this.mode) {
+      this.setMode(mode);
+      if (this.mode === "steps") this.unfoldAround(this.view.step);
+      this.resized();
+      this.onStep?.(this.run.number(this.view.step), this.mode);
+    }
+    this.focus();
+  }
+
+  /** @param {StepIndex} step */
+  showInSteps(step) {
+    this.view.query = "";
+    this.view.arrange();
+    this.goTo(step);
+    this.switchTo("steps");
+  }
+
+  /** @param {Call} call */
+  showInCalls(call) {
+    this.calls.query = "";
+    this.calls.selected = call;
+    this.switchTo("calls");
   }
 
   showStep() {
     this.root.dataset.step = String(this.run.number(this.view.step));
     this.controls.show();
-    this.inspector.show();
+    this.inspector.show((call) => this.showInCalls(call));
   }
 
   /** Applies a change of the filters or the folds. */
   rearrange() {
     this.view.arrange();
+    this.shownPart().rebuild();
     this.showStep();
-    this.diagram.rebuild();
   }
 
   /** @param {StepIndex} step */
   goTo(step) {
-    if (step !== this.view.step) {
-      this.view.step = step;
+    const { view } = this;
+    if (step !== view.step) {
+      const changesRows = view.isFoldedTick(step) || view.isFoldedTick(view.step);
+      view.step = step;
+      if (changesRows) {
+        view.arrange();
+        this.diagram.rebuild();
+      }
       this.showStep();
-      this.onStep?.(this.run.number(step));
+      this.onStep?.(this.run.number(step), this.mode);
     }
-    this.diagram.reveal();
+    if (this.mode === "calls") {
+      this.calls.show();
+      this.controls.show();
+    } else {
+      this.diagram.reveal();
+    }
+  }
+
+  /** @param {number} distance The number of rows or calls. */
+  move(distance) {
+    if (this.mode === "calls") this.calls.select(this.calls.callAtDistance(distance));
+    else this.goTo(this.view.stepAtDistance(distance));
+  }
+
+  /** @param {number} distance */
+  canMove(distance) {
+    if (this.mode === "calls") return this.calls.callAtDistance(distance) !== this.calls.selected;
+    return this.view.stepAtDistance(distance) !== this.view.step;
   }
 
   /**
@@ -141,7 +218,7 @@ class TvViewer {
    * @param {KeyboardEvent} event
    */
   handleKey({ key, target }) {
-    const { controls, view } = this;
+    const { calls, controls, view } = this;
     if (key === "Escape") return this.escape(target);
     if (target === controls.query) {
       if (key === "Enter") this.focus();
@@ -151,17 +228,24 @@ class TvViewer {
       controls.query.focus();
       return true;
     }
+    if (key.toLowerCase() === "c") {
+      this.switchTo(this.mode === "calls" ? "steps" : "calls");
+      return true;
+    }
     if (key === "Enter" || key === " ") {
-      const isOnDiagram = target === this.diagram.element || target === this.root;
-      if (isOnDiagram) this.activate(view.step);
-      return isOnDiagram;
+      if (![this.diagram.element, calls.chart, this.root].some((it) => it === target)) return false;
+      if (this.mode === "steps") this.activate(view.step);
+      else if (calls.selected) this.showInSteps(calls.selected.invoked);
+      return true;
     }
     const distance = tvKeyDistances[key];
     // The slider has its own keys, and the other parts that scroll need the vertical ones.
     const scrolls = target instanceof Element && target.closest(".tv-inspector, .tv-popup");
     const isHorizontal = key === "ArrowLeft" || key === "ArrowRight";
     if (!distance || target === controls.slider || (scrolls && !isHorizontal)) return false;
-    this.goTo(view.stepAtDistance(distance));
+    const changesTrack = this.mode === "calls" && (key === "ArrowUp" || key === "ArrowDown");
+    if (changesTrack) calls.select(calls.callOnNextTrack(distance));
+    else this.move(distance);
     return true;
   }
 
@@ -170,7 +254,7 @@ class TvViewer {
     const { controls, view } = this;
     if (controls.closeMenu()) return true;
     if (target === controls.query) controls.filter("");
-    else if (view.causes) this.highlight(null);
+    else if (view.causes && this.mode === "steps") this.highlight(null);
     else return false;
     this.focus();
     return true;
@@ -182,13 +266,15 @@ class TvViewer {
  * @param {HTMLElement} element
  * @param {Trace} trace
  * @param {TvOptions} options
- * @returns {{ show(number?: number): void, focus(): void, destroy(): void }} `show` goes to a step,
- *   by default to the last one, and `focus` gives the keyboard to the diagram.
+ * @returns {{ show(number?: number): void, switchTo(mode: TvMode): void, focus(): void,
+ *   destroy(): void }} `show` goes to a step, by default to the last one, and `focus` gives the
+ *   keyboard to the diagram.
  */
 function mountViewer(element, trace, options = {}) {
   const viewer = new TvViewer(element, trace, options);
   return {
     show: (number = Infinity) => viewer.jumpTo(number),
+    switchTo: (mode) => viewer.switchTo(mode),
     focus: () => viewer.focus(),
     destroy() {
       viewer.observer.disconnect();
