@@ -1,8 +1,11 @@
-//! Simulates a user of the explorer in headless Chromium, on a screen of 1366 by 850 pixels. The
+//! Simulates a user of the explorer in headless Chromium, on a screen of 1366 by 800 pixels. The
 //! user sees the scenario's name, the picture and the state without scrolling, follows a
 //! counterexample in both directions, takes another step, and runs the search. Steps must have the
 //! numbers and the words that `replay` gives them, and no broken variant may look correct. The
 //! checks also have to fail on pages with injected bugs.
+
+mod panes;
+mod search;
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Stdio};
@@ -14,7 +17,7 @@ use crate::chromium::Browser;
 use crate::common::{command, root, seedbed, temporary};
 use crate::daily_uses::FAILING_SEEDS;
 
-const SCREEN: (u32, u32) = (1366, 850);
+const SCREEN: (u32, u32) = (1366, 800);
 
 /// The broken variant of each consistency model in the README, with the property that it violates.
 const CONSISTENCY_MODELS: [(&str, &str); 5] = [
@@ -34,8 +37,8 @@ const HELPERS: &str = "
     const path = () => all('.path-list li:not([hidden]) a').filter((a) => words(a) !== 'Pre-init');
     const next = () => all('nav > ul:last-child a');
     const verdicts = () => all('nav > h3:first-of-type + ul li');
-    const rows = () => all('.picture [data-step]');
-    const lines = (row) => [...row.querySelectorAll('text')].map(words);
+    const rows = () => all('.picture .tv-row');
+    const lines = (row) => [...row.querySelectorAll('.tv-number, .tv-sentence')].map(words);
     const isSeen = (element) => {
         const box = element?.getBoundingClientRect();
         const hit = box && document.elementFromPoint(box.x + 4, box.y + 7);
@@ -109,10 +112,10 @@ fn sees_screen(browser: &mut Browser, name: &str) -> Result<(), String> {
     let name = format!("words(one('h1')) === {} && isSeen(one('h1'))", json!(name));
     browser.sees("the scenario's name", &name)?;
     browser.sees("the step in the path", "isSeen(one('.is-selected-state'))")?;
-    let caption = "rows().at(-1).querySelector('text:last-of-type')";
+    let caption = "rows().at(-1).querySelector('.tv-sentence')";
     browser.sees("the step in the picture", &format!("isSeen({caption})"))?;
-    browser.sees("the names of the lanes", "all('.picture .head').every(isSeen)")?;
-    browser.sees("the state", "isSeen(one('.state div')) && words(one('.state')).includes('{')")?;
+    browser.sees("the names of the lanes", "all('.tv-lane-name').every(isSeen)")?;
+    browser.sees("the state", "isSeen(one('.state h3')) && one('.state .tv-field')")?;
     browser.sees("one screen", "document.documentElement.scrollHeight <= innerHeight")
 }
 
@@ -124,7 +127,6 @@ fn sees_steps(browser: &mut Browser, steps: &[String]) -> Result<(), String> {
     let steps = json!(steps);
     let in_path = format!("{steps}.every((step, n) => words(path()[n]) === step)");
     browser.sees(&format!("the steps in the path: {steps}"), &in_path)?;
-    // A row has its number, its time if ticks pass, its sentence, and notes.
     let has = "lines(row)[0] === number && lines(row).join(' ').includes(sentence)";
     let in_picture = format!(
         "rows().length === {steps}.length && rows().every((row, n) => {{ \
@@ -144,8 +146,8 @@ fn sees_violation(browser: &mut Browser, steps: &[String]) -> Result<(), String>
     browser.sees("the violation, told", reason)?;
     browser
         .sees("the changes", "all('.outcome div').some((line) => / ends: /.test(words(line)))")?;
-    browser.sees("the violation, drawn", "one('.picture .broken')")?;
-    browser.sees("the point of no return", "one('.picture .turn')")
+    browser.sees("the violation, drawn", "one('.tv-ending-violated')")?;
+    browser.sees("the point of no return", "one('.tv-no-return')")
 }
 
 /// Goes from the end of a trace to its start with a click, forwards through the choices, and back
@@ -154,7 +156,7 @@ fn follows(browser: &mut Browser, steps: &[String]) -> Result<(), String> {
     browser.click("path()[0]")?;
     for taken in 1..steps.len() {
         sees_steps(browser, &steps[..taken])?;
-        browser.sees("no violation yet", "!one('.violation') && !one('.picture .broken')")?;
+        browser.sees("no violation yet", "!one('.violation') && !one('.tv-ending-violated')")?;
         browser.click(&format!("next().find((a) => words(a) === {})", json!(steps[taken])))?;
     }
     sees_violation(browser, steps)?;
@@ -193,8 +195,8 @@ fn the_explorer_follows_a_counterexample() {
     follows(&mut browser, &steps).expect("the explorer works");
     for (bug, noticed) in [
         (rewriting("  3  ", "  4  "), "the steps in the path"),
-        (rewriting(" restarts</text>", "…</text>"), "the steps in the picture"),
-        (rewriting("class='turn'", ""), "the point of no return"),
+        (rewriting("\"text\":\"start", "\"text\":\"…"), "the steps in the picture"),
+        (rewriting("no_return", "other"), "the point of no return"),
         (restyling(".state { margin-top: 900px }"), "the state"),
     ] {
         explorer.open(&mut browser, &bug);
@@ -222,7 +224,7 @@ fn numbers_ticks(browser: &mut Browser) -> Result<(), String> {
     assert!(steps.iter().any(|step| step.ends_with(" tick 2")), "{steps:#?}");
     explorer.open(browser, "");
     sees_steps(browser, &steps)?;
-    browser.sees("a picture that has scrolled", "one('.picture').scrollTop > 0")?;
+    browser.sees("a picture that has scrolled", "one('.tv-diagram').scrollTop > 0")?;
     sees_screen(browser, "gossip/skewed")
 }
 
@@ -260,7 +262,7 @@ fn discovers(browser: &mut Browser) -> Result<(), String> {
     browser.waits_for("a discovery", &judged("Counterexample found", "grant order", 1));
     browser.waits_for("progress in words", "one('[title^=\"Recent path: step 0, start\"]')");
     browser.click("one('nav li a')")?;
-    browser.waits_for("the discovered path", "one('.picture .broken')");
+    browser.waits_for("the discovered path", "one('.tv-ending-violated')");
     let steps = browser.value("path().map(words)");
     let steps: Vec<String> = serde_json::from_value(steps).expect("they are texts");
     let last = format!("{} store gets Write {{ token: 1", steps.len() - 1);
@@ -318,7 +320,7 @@ fn sees_broken(browser: &mut Browser, property: &str, last: usize) -> Result<(),
     )?;
     browser
         .sees("the violation, told", &format!("words(one('.violation')).startsWith({violates})"))?;
-    browser.sees("the violation, drawn", "one('.picture .broken')")?;
+    browser.sees("the violation, drawn", "one('.tv-ending-violated')")?;
     let found = format!(
         "words(li).includes('Counterexample found') && words(li).endsWith({})",
         json!(property)
@@ -367,8 +369,8 @@ fn the_explorer_opens_the_bug_of_each_consistency_model() {
 fn the_explorer_opens_unusual_runs() {
     let (mut browser, folder) = (Browser::start(), temporary());
     let file = &folder.path().join("run.json").display().to_string();
-    let is_excerpt = "rows().length === 400 && path().length <= 401 && one('.has-earlier')";
-    let has_many_starts = "verdicts().every((li) => !words(li).includes('Searching'))";
+    let is_excerpt = "rows().length < 100 && path().length <= 401 && one('.has-earlier')";
+    let has_many_starts = "verdicts().every((li) => !words(li).includes('Not searched'))";
     for (name, seeds, condition) in [
         ("counter/unsynced", "0..100", is_excerpt),
         ("quorum-lock/adds-margin", "0..100", "words(one('.settings')).endsWith('scale=10')"),

@@ -11,6 +11,7 @@
 
 pub mod actors;
 pub mod explore;
+mod gate;
 mod testers;
 
 use std::collections::BTreeSet;
@@ -35,6 +36,8 @@ use crate::trace::{point_of_no_return, svg};
 use crate::world::{
     Action, Evaluations, Evaluator, Finding, Instance, Kind, NodeNames, Transition, Wording, World,
 };
+
+use gate::Gate;
 
 /// Whether a property holds in a state. stateright takes only functions without captures, so there
 /// is one for each place in the scenario's list, and it asks the model for the property there.
@@ -81,6 +84,8 @@ pub struct WorldModel {
     starts_max: usize,
     /// An initial state that the explorer lists after the first `starts_max` ones.
     further_start: Option<World>,
+    /// Where the explorer's search waits while the user has stopped it.
+    gate: Option<Arc<Gate>>,
 }
 
 /// A sample of the states that a search expanded, with their steps. They are taken again at the
@@ -152,6 +157,7 @@ impl WorldModel {
             describes_steps: true,
             starts_max: usize::MAX,
             further_start: None,
+            gate: None,
         }
     }
 
@@ -295,6 +301,10 @@ impl Model for WorldModel {
     }
 
     fn within_boundary(&self, _: &World) -> bool {
+        // stateright's server replays paths with the other methods, so those must never block.
+        if let Some(gate) = &self.gate {
+            gate.pass();
+        }
         !self.stop.load(Ordering::Relaxed)
     }
 

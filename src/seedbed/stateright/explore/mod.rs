@@ -4,16 +4,16 @@
 //! proxy redirects a short URL to it, and forwards all other requests to the explorer, which
 //! listens on another port.
 //!
-//! The proxy adds a style sheet and a script to the page, which fit it on one screen. It amends the
-//! status of stateright's search, and describes steps itself, with the numbers and words that they
-//! have in a listing. stateright's page would ask for each state of a path in turn, and its server
-//! would replay the path for every step that is enabled in that state.
+//! The proxy adds style sheets and scripts to the page, which fit it on one screen, and show a path
+//! with the trace viewer's diagram and state trees. It stops and resumes stateright's search, and
+//! amends its status. It describes steps itself, with the numbers and words that they have in a
+//! listing. stateright's page would ask for each state of a path in turn, and its server would
+//! replay the path for every step that is enabled in that state.
 //!
 //! The explorer reads its page from the folder `ui` in the working directory, if there is one, so a
 //! project's own `ui/app.js` would replace stateright's. The proxy therefore fetches these files
 //! once, while the working directory is an empty folder.
 
-mod excerpt;
 mod opening;
 mod status;
 mod steps;
@@ -29,9 +29,11 @@ use serde_json::{Value, json};
 use stateright::Model;
 
 use crate::judge::report::markup::{self, Assets};
+use crate::trace::viewer;
 use crate::world::Instance;
 
 use super::WorldModel;
+use super::gate::Gate;
 pub(crate) use opening::{Opening, STARTS_MAX};
 use steps::Steps;
 
@@ -45,8 +47,10 @@ const LINE_MAX: u64 = 1 << 21;
 const PAGE: [&str; 4] = ["/", "/app.css", "/app.js", "/knockout-3.5.0.js"];
 
 /// What the proxy adds to stateright's page.
-const ASSETS: Assets<'static> =
-    Assets { styles: &[include_str!("page.css")], scripts: &[include_str!("page.js")] };
+const ASSETS: Assets<'static> = Assets {
+    styles: &[include_str!("page.css")],
+    scripts: &[include_str!("search.js"), include_str!("panes.js"), include_str!("page.js")],
+};
 
 /// The error for an address on which the explorer can't listen.
 #[derive(Debug, thiserror::Error)]
@@ -99,20 +103,27 @@ pub(crate) fn serve(opening: Opening, listener: TcpListener) -> Result<(), Unbin
         further_start: opening.further_start.clone(),
         ..WorldModel::for_explorer(&opening.instance)
     };
-    let searched = WorldModel { describes_steps: false, starts_max: STARTS_MAX, ..model() };
+    let gate = Arc::new(Gate::default());
+    let searched = WorldModel {
+        gate: Some(Arc::clone(&gate)),
+        describes_steps: false,
+        starts_max: STARTS_MAX,
+        ..model()
+    };
     // The status says what the search could not decide, and the search's evaluator knows that.
     let evaluator = Arc::clone(&searched.evaluator);
     // A path from `locate` has the true index of its start, however large that is.
     let starts_max = if opening.further_start.is_some() { STARTS_MAX } else { usize::MAX };
     let steps = Steps::new(WorldModel { evaluator, starts_max, ..model() }, opening);
+    let assets = [viewer::ASSETS, ASSETS];
     let additions =
-        markup::page_with_assets(include_str!("additions.html"), &[ASSETS], &[], &scenario);
+        markup::page_with_assets(include_str!("additions.html"), &assets, &[], &scenario);
     let elsewhere = Elsewhere::new();
     std::thread::spawn(move || {
         let mut page = PAGE.map(|file| fetched(inner, file).unwrap_or_default());
         drop(elsewhere);
         page[0] = with_additions(&page[0], &additions).unwrap_or_default();
-        let front = Arc::new(Front { explorer: inner, steps, page });
+        let front = Arc::new(Front { explorer: inner, steps, gate, page });
         for client in listener.incoming().flatten() {
             let front = Arc::clone(&front);
             // A browser that has gone away needs no answer.
@@ -128,18 +139,20 @@ pub(crate) fn serve(opening: Opening, listener: TcpListener) -> Result<(), Unbin
 struct Front {
     explorer: SocketAddr,
     steps: Steps,
+    gate: Arc<Gate>,
     /// The answers that have the files of the explorer's page.
     page: [String; PAGE.len()],
 }
 
 impl Front {
-    /// Answers one request: redirects the short address, describes steps, or passes the request on
-    /// to the explorer.
+    /// Answers one request: redirects the short address, describes steps, stops the search, or
+    /// passes the request on to the explorer.
     fn answer(&self, mut client: &TcpStream) -> io::Result<()> {
         let mut request = BufReader::new(client);
         let mut line = String::new();
         request.by_ref().take(LINE_MAX).read_line(&mut line)?;
         let path = line.split(' ').nth(1).unwrap_or_default().to_owned();
+        let is_post = line.starts_with("POST ");
         // The connection ends with its first request, so that all of them are seen here. In this
         // version of HTTP the answer is in one piece.
         let line_passed_on = line.replace("HTTP/1.1", "HTTP/1.0");
@@ -164,6 +177,13 @@ impl Front {
         if let Some(answer) = self.described(&path) {
             return client.write_all(answer.as_bytes());
         }
+        if is_post && path == "/.stop" {
+            self.gate.stop();
+            return client.write_all(success("text/plain", "").as_bytes());
+        }
+        if is_post && path == "/.runtocompletion" {
+            self.gate.run();
+        }
         let mut explorer = connected(self.explorer)?;
         explorer.write_all(passed_on.as_bytes())?;
         if path != "/.status" {
@@ -175,7 +195,7 @@ impl Front {
     }
 
     /// The answer to a request such as `/.step/0/2/1`. With the query `?violated`, each step of a
-    /// list is also judged, and with `?no-return` a picture has its point of no return. `None` for
+    /// list is also judged, and with `?no-return` a run has its point of no return. `None` for
     /// any other request, and if there is no such path.
     fn described(&self, request: &str) -> Option<String> {
         let (request, query) = request.split_once('?').unwrap_or((request, ""));
@@ -183,10 +203,7 @@ impl Front {
         let (what, address) = request.split_once('/').unwrap_or((request, ""));
         let (walk, judges) = (|| self.steps.walk(address), query == "violated");
         let described = match what {
-            "picture" => {
-                let picture = self.steps.picture(&walk()?, query == "no-return");
-                return Some(success("image/svg+xml", &picture));
-            }
+            "run" => self.steps.run(&walk()?, query == "no-return"),
             "step" => self.steps.last(&walk()?),
             "path" => self.steps.all(walk()?, judges),
             "next" if address.is_empty() => self.steps.starts(judges),
@@ -199,7 +216,7 @@ impl Front {
     /// Amends the answer to a request for the status. `None` if the answer is an error.
     fn amended_status(&self, answer: &str) -> Option<String> {
         let mut shown: Value = serde_json::from_str(body(answer)?).ok()?;
-        status::amend(&self.steps, &mut shown);
+        status::amend(&self.steps, self.gate.phase(), &mut shown);
         Some(success("application/json", &shown.to_string()))
     }
 }

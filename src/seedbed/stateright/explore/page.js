@@ -2,17 +2,8 @@
 // the state. stateright's own script still lists the properties and the next steps, and handles the
 // keys. This one loads and lists the path, for which stateright's would take cubic time.
 
-/** How often the status is refreshed during a search, in milliseconds. */
-const REFRESH_INTERVAL = 500;
-
 /** How many steps before and after the selected one are listed. A browser lays out each of them. */
 const LISTED_AROUND = 400;
-
-/**
- * The latest status, which has the properties.
- * @type {Pick<StatusAnswer, "properties" | "unchecked">}
- */
-let latestStatus = { properties: [], unchecked: [] };
 
 /**
  * The path that is listed: the request that loaded it, and its steps with their entries.
@@ -77,60 +68,6 @@ function showScenario() {
 }
 
 /**
- * Describes all properties: those that stateright's search does not decide, and then the others.
- * @param {PropertyAnswer[]} checked
- * @param {(property: PropertyAnswer) => ShownProperty} describe
- * @param {{ icon: string, summary: string }} mark what stands before an unchecked property
- * @returns {ShownProperty[]}
- */
-function describeProperties(checked, describe, mark) {
-  const { unchecked } = latestStatus;
-  const isUnchecked = (/** @type {string} */ name) => unchecked.some((it) => it.name === name);
-  const decided = checked.filter(([, name, discovery]) => discovery || !isUnchecked(name));
-  const others = unchecked.filter(({ name }) => decided.every(([, other]) => other !== name));
-  return others
-    .map(({ name, reason, discovery }) => ({
-      ...(discovery
-        ? describe(["Always", name, discovery])
-        : { ...mark, name: `${name} (${reason})` }),
-      expectation: "",
-    }))
-    .concat(decided.map(describe));
-}
-
-/** Makes stateright's status list all properties, the violated ones first. */
-function extendStatus() {
-  class FullStatus extends Status {
-    /** @param {StatusAnswer} answer */
-    constructor(answer) {
-      super(answer);
-      latestStatus = answer;
-      const mark = { icon: "", summary: "❔ Not checked here: " };
-      this.properties = describeProperties(
-        answer.properties,
-        (property) => getProperty(property, answer.done),
-        mark,
-      ).sort((one, other) => Number(!one.discoveryPath) - Number(!other.discoveryPath));
-    }
-  }
-  Object.assign(window, { Status: FullStatus });
-}
-
-/** Refreshes the status, and returns whether the search has ended. */
-async function refreshStatus() {
-  /** @type {StatusAnswer} */
-  const answer = await (await ask("/.status")).json();
-  app.status(new Status(answer));
-  return answer.done;
-}
-
-/** Refreshes the status until the search ends. stateright does so only every five seconds. */
-async function followSearch() {
-  do await new Promise((resolve) => setTimeout(resolve, REFRESH_INTERVAL));
-  while (!(await refreshStatus()));
-}
-
-/**
  * Gives a step the verdicts of its state.
  * @param {ExplorerStep} step
  * @param {number[]} violated the indices of the properties that the state violates
@@ -178,7 +115,7 @@ async function listPath(request, isEmpty) {
     link.setAttribute("href", "#");
     link.addEventListener("click", (event) => {
       event.preventDefault();
-      location.hash = farthest.computeUriWithOffset(steps.length - 1 - index);
+      goToEntry(index);
     });
     const entry = newElement("li", answer[index - 1]?.repeats ? "repeats" : "", link);
     // `replay` lists neither consecutive ticks one by one, nor a choice among one start.
@@ -189,6 +126,11 @@ async function listPath(request, isEmpty) {
   pagePart(".path-list").replaceChildren(list);
   listedPath = { request, steps, entries };
   app.farthestStep(farthest);
+}
+
+/** @param {number} index the place of an entry in the listed path */
+function goToEntry(index) {
+  location.hash = app.farthestStep().computeUriWithOffset(listedPath.steps.length - 1 - index);
 }
 
 /**
@@ -228,54 +170,17 @@ function showLines(pane, text) {
 }
 
 /**
- * Shows what a step did, and the state after it. Returns whether a property is violated there.
+ * Shows what a step did. Returns whether a property is violated there.
  * @param {ExplorerStep} step
  */
 async function showStep(step) {
-  /** @type {{ outcome: string, isViolated: boolean, state: string, violated: number[] }} */
-  const { outcome, isViolated, state, violated } = await (await ask(`/.step${step.path}`)).json();
+  /** @type {{ outcome: string, isViolated: boolean, violated: number[] }} */
+  const { outcome, isViolated, violated } = await (await ask(`/.step${step.path}`)).json();
   showLines(pagePart(".outcome"), outcome);
   if (isViolated) pagePart(".outcome div").className = "violation";
-  showLines(pagePart(".state"), state);
   judge(step, violated);
   app.selectedStep.valueHasMutated();
   return isViolated;
-}
-
-/**
- * Fetches the diagram of the path to a step, as SVG.
- * @param {ExplorerStep} step
- * @param {"" | "?no-return"} query whether the server is to search for the point of no return
- */
-async function pictureOf(step, query) {
-  return (await ask(`/.picture${step.path}${query}`)).text();
-}
-
-/** @param {string} text */
-function showPicture(text) {
-  const pane = pagePart(".picture");
-  pane.replaceChildren(new DOMParser().parseFromString(text, "image/svg+xml").documentElement);
-  scrollToLastStep(pane);
-  keepHeadsInView(pane);
-}
-
-/** @param {HTMLElement} pane */
-function scrollToLastStep(pane) {
-  const last = [...pane.querySelectorAll("[data-step]")].at(-1);
-  if (!last) return;
-  pane.scrollTop = pane.scrollHeight;
-  // A long violation below the step must not push the step out of view.
-  const above = last.getBoundingClientRect().top - pane.getBoundingClientRect().top;
-  pane.scrollTop += Math.min(0, above - pane.clientHeight / 3);
-}
-
-/** @param {HTMLElement} pane */
-function keepHeadsInView(pane) {
-  const svg = pane.querySelector("svg");
-  if (!svg) return;
-  const scale = svg.viewBox.baseVal.height / svg.getBoundingClientRect().height;
-  const offset = Math.floor(pane.scrollTop * scale);
-  svg.querySelector(".heads")?.setAttribute("transform", `translate(0 ${offset})`);
 }
 
 /** The query for a list of steps. To judge each state takes time, so it is done only on demand. */
@@ -320,7 +225,10 @@ async function showWantedStep() {
   }
   const [isViolated] = await Promise.all([
     showStep(step),
-    pictureOf(step, "").then(showPicture),
+    loadRun(step, "").then((run) => {
+      showPicture(run);
+      showState(run.view);
+    }),
     loadNextSteps(step),
   ]);
   return isViolated ? step : null;
@@ -344,7 +252,7 @@ async function followAddress() {
   }
   isLoading = false;
   // The search for the point of no return may take seconds, and the user may go on meanwhile.
-  const picture = violating && (await pictureOf(violating, "?no-return").catch(() => null));
+  const picture = violating && (await loadRun(violating, "?no-return").catch(() => null));
   if (isLoading || shown !== JSON.stringify(wantedStep())) return;
   if (picture) showPicture(picture);
   pagePart(".picture").ariaBusy = "false";
@@ -353,15 +261,15 @@ async function followAddress() {
 function arrangePage() {
   showScenario();
   extendStatus();
-  const picture = newPane("picture", "Space-time diagram");
+  const picture = newElement("section", "picture");
+  pagePart(".main-flex-right").classList.add("tv");
   pagePart(".main-flex-right").replaceChildren(
     picture,
     newElement("div", "titled", newElement("h2", "", "Step"), newPane("outcome", "Step")),
-    newElement("div", "titled", newElement("h2", "", "State"), newPane("state", "State")),
+    newElement("div", "titled", newElement("h2", "", "State"), newElement("div", "state")),
   );
   ko.cleanNode(pagePart(".path-list"));
-  picture.addEventListener("scroll", () => keepHeadsInView(picture));
-  pagePart("button[type=submit]").addEventListener("click", followSearch, { once: true });
+  new ResizeObserver(() => shownDiagram?.rebuild()).observe(picture);
   window.addEventListener("hashchange", followAddress);
   app.showPerStateProperties.subscribe(followAddress);
   followAddress();

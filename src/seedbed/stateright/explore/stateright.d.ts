@@ -1,4 +1,4 @@
-// The globals of stateright 0.31's `ui/app.js` that `page.js` uses, and the answers of the server.
+// The globals of stateright 0.31's `ui/app.js` that the scripts use, and the server's answers.
 
 /** An observable of Knockout: call it without an argument to read it, and with one to set it. */
 interface Observable<T> {
@@ -14,9 +14,19 @@ type PropertyAnswer = [string, string, string | null];
 /** The answer to `/.status`. */
 interface StatusAnswer {
   done: boolean;
+  /** What the user has last asked of the search. */
+  phase: "notStarted" | "running" | "stopped";
   properties: PropertyAnswer[];
   /** The properties that the search does not decide. The trace may be a counterexample. */
   unchecked: { name: string; reason: string; discovery: string | null }[];
+}
+
+/** The answer to `/.run`. */
+interface RunAnswer {
+  /** The path. Only its last two steps have states. */
+  trace: Trace;
+  /** For each step of `trace`, how many steps of the path lead there. Each tick is one of those. */
+  positions: number[];
 }
 
 /** A step in the answer to `/.path` or `/.next`. */
@@ -73,6 +83,7 @@ declare const Step: {
 /** The status of the search. */
 declare class Status {
   constructor(answer: StatusAnswer);
+  progress: string;
   properties: ShownProperty[];
 }
 

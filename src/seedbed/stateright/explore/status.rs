@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use stateright::Model;
 
 use crate::stateright::WorldModel;
+use crate::stateright::gate::Phase;
 use crate::world::{CALLS_RETURN, Instance, Kind};
 
 use super::opening::STARTS_MAX;
@@ -31,11 +32,13 @@ impl Unchecked {
     }
 }
 
-/// Amends stateright's status, and adds the key `unchecked`.
-pub(super) fn amend(steps: &Steps, status: &mut Value) {
+/// Amends stateright's status, and adds the keys `phase` and `unchecked`.
+pub(super) fn amend(steps: &Steps, phase: Phase, status: &mut Value) {
     status["model"] = steps.opening.name.as_str().into();
+    status["phase"] = json!(phase);
     let recent = match status["recent_path"].as_str() {
-        None => "not started".to_owned(),
+        None if phase == Phase::NotStarted => "not started".to_owned(),
+        None => "searching".to_owned(),
         Some(actions) => Walk::starts(&steps.model)
             .take(STARTS_MAX + 1)
             .find_map(|start| retold(steps, start, actions))
@@ -191,7 +194,7 @@ mod tests {
         let actions = walk.path.into_iter().filter_map(|(_, action)| action);
         let actions: Vec<<WorldModel as Model>::Action> = actions.map(Into::into).collect();
         let mut status = json!({ "recent_path": format!("{actions:?}") });
-        amend(&steps, &mut status);
+        amend(&steps, Phase::Running, &mut status);
         assert_eq!(
             status["recent_path"],
             "step 0, start; step 1, p0#0 calls () at coin 1, choosing side = \"tails\"; \
@@ -202,7 +205,7 @@ mod tests {
     #[test]
     fn a_discovery_ends_at_its_first_violation() {
         let mut status = json!({ "properties": [["Always", "heads", "0/1/1"]] });
-        amend(&steps(""), &mut status);
+        amend(&steps(""), Phase::Running, &mut status);
         assert_eq!(status["properties"][0][2], "0/1");
     }
 

@@ -9,10 +9,9 @@ use stateright::Model;
 
 use crate::stateright::{WorldModel, violation_text};
 use crate::trace::diagram::diagram_of;
-use crate::trace::step;
+use crate::trace::{step, viewer};
 use crate::world::{Finding, Transition, Wording, World, digest_of};
 
-use super::excerpt::{ROWS_MAX, keep_last_rows};
 use super::opening::{Opening, STARTS_MAX};
 use super::walk::{self, Walk};
 
@@ -116,7 +115,7 @@ impl Steps {
         })
     }
 
-    /// The last step of a path in full: what it violates, what it changed, and the state after it.
+    /// The last step of a path in full: what it violates, and what it changed.
     /// If `isViolated` is true, the first line of `outcome` names the violation.
     pub(super) fn last(&self, walk: &Walk<'_>) -> Value {
         let changes = match walk.last_step() {
@@ -132,27 +131,34 @@ impl Steps {
         let mut outcome = violation_text(&walk.path, violation.as_ref());
         outcome += &self.heading(walk);
         changes.iter().for_each(|change| outcome += &format!("\n  {change}"));
-        let state = format!("{:?}", walk.world());
         json!({
             "outcome": outcome,
             "isViolated": violation.is_some(),
-            "state": state,
             "violated": self.violated(walk),
         })
     }
 
-    /// The diagram of a path. Its point of no return needs a search, which may take seconds.
-    pub(super) fn picture(&self, walk: &Walk<'_>, has_point_of_no_return: bool) -> String {
+    /// A path as the trace viewer's data, and the position in the path of each of its rows. Its
+    /// point of no return needs a search, which may take seconds.
+    pub(super) fn run(&self, walk: &Walk<'_>, has_point_of_no_return: bool) -> Value {
         let on_trace = self.steps_on_trace(&walk.indices);
         let violation = self.violation(walk);
-        let mut diagram = if has_point_of_no_return {
+        let diagram = if has_point_of_no_return {
             self.model.diagram(&walk.path, violation.as_ref())
         } else {
             diagram_of(&walk.path, violation.as_ref())
         };
-        diagram.rows.iter_mut().for_each(|row| row.step = self.number_of(row.step, on_trace));
-        keep_last_rows(&mut diagram, ROWS_MAX);
-        self.model.picture(&diagram)
+        let positions = Vec::from_iter(diagram.rows.iter().map(|row| row.step));
+        let numbers = Vec::from_iter(positions.iter().map(|step| self.number_of(*step, on_trace)));
+        let mut trace = viewer::data_of_path(&walk.path, &diagram, violation.as_ref());
+        for (row, number) in numbers.iter().enumerate() {
+            trace["steps"][row]["number"] = json!(number);
+        }
+        let stem = self.opening.cycle.filter(|_| walk.indices == self.trace_indices);
+        trace["cycle"] = json!(stem.and_then(|stem| numbers.iter().position(|it| *it > stem)));
+        let mut run = json!({ "positions": positions });
+        run["trace"] = trace;
+        run
     }
 
     /// The last step of a path, as the reasons in a listing name it.
