@@ -87,6 +87,8 @@ fn main() -> ExitCode {
         machines::all,
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         other_machines::all,
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        platforms::uncompiled,
         pages::all,
         power_loss::all,
         races::all,

@@ -14,3 +14,9 @@ pub fn adapt(trial: Trial) -> Trial {
     }
     Trial::ignorable_test(trial.name(), || Ok(Completion::ignored_with("needs x86-64 Linux")))
 }
+
+/// Stands for the tests of `other_machines`, which compile only with the supervisor.
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+pub fn uncompiled() -> Vec<Trial> {
+    vec![Trial::test("all_tests_of_other_machines", || Err("there is no supervisor".into()))]
+}
