@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed::protocol;
 use seedbed::scenario::Status;
 use seedbed::trace::diagram::{Call, Fate, Kind, Message, Row, Span};
 use seedbed::trace::external::ExternalRun;
@@ -18,6 +19,7 @@ use crate::harness::settings::name_of;
 use crate::harness::switches;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::time::{self, MILLISECOND};
+use crate::harness::verdict::Outcome;
 use crate::maelstrom::message::Address;
 use crate::maelstrom::run::{Event, MessageId, Run, Step};
 use crate::maelstrom::show::cards;
@@ -88,6 +90,7 @@ pub fn of(test: &Test, trace: &Trace) -> ExternalRun {
         let calls = violation.calls.iter().map(|call| listing::call(run, &run.calls[*call]));
         drawn.details = calls.map(shown).collect();
     }
+    drawn.outcomes.extend(run.calls.iter().map(|call| call.end.map(|end| drawn_as(end.outcome))));
     add_faults(&mut drawn, trace);
     drawn
 }
@@ -162,6 +165,14 @@ fn messages(run: &Run, lanes: &Lanes) -> Vec<Message> {
         }
     }
     messages
+}
+
+fn drawn_as(outcome: Outcome) -> protocol::Outcome<()> {
+    match outcome {
+        Outcome::Ok => protocol::Outcome::Ok(()),
+        Outcome::Failed => protocol::Outcome::Failed,
+        Outcome::Unknown => protocol::Outcome::Unknown,
+    }
 }
 
 fn add_faults(drawn: &mut ExternalRun, Trace { run, plan, .. }: &Trace) {
