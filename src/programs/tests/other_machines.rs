@@ -1,5 +1,6 @@
 //! Tests in a container, and traces that travel to another machine.
 
+use std::process::Command;
 use std::thread;
 
 use libtest_mimic::Trial;
@@ -18,6 +19,7 @@ pub fn all() -> Vec<Trial> {
         a_failure_of_the_supervisor_makes_each_kind_of_test_incomplete,
         a_race_replays_with_another_version_of_a_file_without_symbols,
         a_trace_names_neither_checkout_nor_home,
+        a_program_may_change_its_root,
     ]
 }
 
@@ -115,4 +117,31 @@ fn a_trace_names_neither_checkout_nor_home() {
     runner.expect("replay program.json --confirm-command", 0, "no property is violated");
     let replay = format!("replay '{}' --confirm-command", runner.path("cluster.json").display());
     elsewhere.expect(&replay, 0, "no property is violated");
+}
+
+/// Whether the tests may change their user and their root directory.
+fn is_root() -> bool {
+    nix::unistd::geteuid().is_root()
+}
+
+/// Without root, Linux refuses the change, and so must the supervisor.
+fn a_program_may_change_its_root() {
+    let folder = Folder::new();
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/confines_itself.c");
+    let built = Command::new("cc").args([source, "-o"]).arg(folder.path("store")).status();
+    assert!(built.expect("Rust links with cc").success());
+    let crash = |option: &str| {
+        format!(
+            "crash --setup 'mkdir -p jail/tmp; echo old >jail/tmp/config' \
+             --check 'read text <jail/tmp/config; [ $text = new ] || ! read promise' \
+             -- ./store '{}' {option}",
+            folder.path("jail").display()
+        )
+    };
+    if is_root() {
+        assert!(!folder.expect(&crash("sync"), 0, "no failure").contains("outside"));
+        folder.expect(&crash(""), 1, "power loss");
+    } else {
+        folder.expect(&crash(""), 2, "exits with status 77");
+    }
 }

@@ -22,7 +22,7 @@ const LOW_MEMORY: i32 = MAP_32BIT | MAP_ANONYMOUS;
 /// The guarded calls for a program of this thread, which `is_moved` to fixed addresses or not.
 pub(super) fn trapped(is_moved: bool) -> Trapped {
     let options = OPTIONS.map(|option| argument_is(0, option).seccomp_rule());
-    let mut all = Trapped::from([(SYS_prctl, options.into())]);
+    let mut all = Trapped::from([(SYS_prctl, options.into()), (SYS_chroot, Vec::new())]);
     if credentials::may_lose_access() {
         let numbers = user_ids::SETTERS.iter().chain(&user_ids::GETTERS);
         all.extend(numbers.map(|number| (*number, Vec::new())));
@@ -41,12 +41,13 @@ pub(super) fn trapped(is_moved: bool) -> Trapped {
 
 impl Kernel {
     /// Handles `call` if it is guarded, and returns whether it is. Its thread can then be resumed.
-    pub(super) fn guard(&mut self, call: &Syscall) -> Result<bool> {
+    pub(super) fn guard(&mut self, call: &mut Syscall) -> Result<bool> {
         let answer = match call.number() {
             SYS_prctl if OPTIONS.contains(&(call.arguments()[0] as i32)) => self.guard_prctl(call),
             number if user_ids::SETTERS.contains(&number) => self.set_ids(call).map(Some),
             number if user_ids::GETTERS.contains(&number) => self.get_ids(call),
             SYS_getrlimit | SYS_setrlimit => self.own_address_limit(call).map(Some),
+            SYS_chroot => self.chroot(call).map(Some),
             SYS_mlockall => self.lock_memory(call),
             SYS_mmap if call.arguments()[3] as i32 & LOW_MEMORY == LOW_MEMORY => {
                 self.map_low(call).map(Some)

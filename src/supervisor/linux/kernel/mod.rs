@@ -9,6 +9,7 @@
 mod address_space;
 mod attribute_requests;
 mod changes;
+mod chroot;
 mod denials;
 mod descriptors;
 mod disk;
@@ -166,6 +167,8 @@ pub(super) struct Kernel {
     /// Whether the program ends by a power loss, at which Linux cleans nothing up.
     pub has_lost_power: bool,
     failure: Option<Failure>,
+    /// Whether any process of the program may have another root directory.
+    has_called_chroot: bool,
 }
 
 /// A guard that kills and reaps all processes of the program when it is dropped.
@@ -273,6 +276,7 @@ impl Kernel {
             stopped: None,
             has_lost_power: false,
             failure: None,
+            has_called_chroot: false,
         };
         kernel.children.shared_state.clock_path.get_or_init(|| kernel.shared.path());
         kernel.prepare_image(root, reserved)?;

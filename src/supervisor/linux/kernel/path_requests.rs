@@ -86,6 +86,9 @@ pub(super) fn request(call: &Syscall) -> Result<Option<Request>> {
 pub(super) fn path(call: &Syscall, (directory, address): Named) -> Result<PathBuf> {
     let bytes = call.tracee.read_path(address)?;
     let path = Path::new(OsStr::from_bytes(&bytes));
+    if let Some(within) = path.strip_prefix("/").ok().filter(|_| call.has_own_root) {
+        return Ok(call.tracee.proc_path("root").join(within));
+    }
     let directory = call.tracee.descriptor_path(directory as i32);
     Ok(of_tracee(call, path).unwrap_or_else(|| directory.join(path)))
 }

@@ -124,7 +124,7 @@ impl Kernel {
             if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
                 self.clock.tick();
             }
-            let call = Syscall {
+            let mut call = Syscall {
                 thread: id,
                 process,
                 tracee,
@@ -134,8 +134,9 @@ impl Kernel {
                 written: 0,
                 replaced_arguments: None,
                 is_resumed: false,
+                has_own_root: self.has_own_root(tracee),
             };
-            return Ok(if self.guard(&call)? {
+            return Ok(if self.guard(&mut call)? {
                 Next::Resume(0)
             } else {
                 Next::Syscall(call.into())

@@ -142,6 +142,8 @@ pub(super) struct Syscall {
     pub replaced_arguments: Option<[u64; 6]>,
     /// Whether the last step has ended at this call's point, which is not observed again.
     pub is_resumed: bool,
+    /// Whether the thread has another root directory than the tracer.
+    pub has_own_root: bool,
 }
 
 impl Syscall {

@@ -123,6 +123,7 @@ impl Kernel {
     ) -> Result<Option<Action>> {
         let paths = match kind.filter(|_| self.devices.namespace.is_some()) {
             None => return Ok(None),
+            Some(NamespaceCall::Paths(_)) if call.has_own_root => return Ok(None),
             Some(NamespaceCall::Paths(indices)) => indices,
             Some(NamespaceCall::Own(handler)) => return handler(self, call).map(Some),
         };
@@ -199,6 +200,9 @@ impl Kernel {
 
     /// Handles `getcwd`, which returns the path under which the program sees its working directory.
     pub(super) fn getcwd(&mut self, call: &mut Syscall) -> Result<Action> {
+        if call.has_own_root {
+            return Ok(Action::Pass);
+        }
         let [address, size, ..] = call.arguments();
         let real = own_link(call.tracee, "cwd".as_ref())?;
         if self.private_files().is_some() && !real.exists() {

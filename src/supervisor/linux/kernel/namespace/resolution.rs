@@ -45,6 +45,8 @@ fn access_of(call: &Syscall, index: usize) -> Result<Access> {
         SYS_rmdir | SYS_unlink | SYS_unlinkat | SYS_rename | SYS_renameat | SYS_renameat2 => {
             Access::Remove
         }
+        // Like a directory that is renamed, the new root needs private copies of all its files.
+        SYS_chroot => Access::Remove,
         SYS_stat
         | SYS_lstat
         | SYS_newfstatat

@@ -195,7 +195,7 @@ pub(super) static TABLE: &[Row] = &[
     passed(158, "arch_prctl", HostState),
     emulated(159, "adjtimex", Kernel::adjtimex, ClockState).before_v4(FORBIDDEN),
     passed(160, "setrlimit", Inherited),
-    passed(161, "chroot", Administration),
+    passed(161, "chroot", OwnRoot),
     passed(162, "sync", Files).on_disk(DiskCall::Sync),
     passed(163, "acct", Administration),
     refused(164, "settimeofday", Errno::EPERM, SettingClocks),
