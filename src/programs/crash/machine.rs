@@ -15,6 +15,7 @@ use seedbed_support::digest::digest_of;
 
 use super::Test;
 use crate::harness::one_shot::{Ending, Patience, run_to_exit};
+use crate::harness::scratch::set_mode;
 use crate::servers::closures::Report;
 use crate::servers::cluster::OWN_FOLDER;
 
@@ -78,7 +79,11 @@ impl<'a> Machine<'a> {
         root: &'a Path,
     ) -> Result<Machine<'a>, String> {
         let (folder, memory) = (root.join(FOLDER), root.join("shm"));
-        let created = [&folder, &memory].into_iter().try_for_each(fs::create_dir_all);
+        let created = [&folder, &memory]
+            .into_iter()
+            .try_for_each(fs::create_dir_all)
+            .and_then(|()| set_mode(root, 0o711))
+            .and_then(|()| set_mode(&memory, 0o1777));
         let mut copy = Mount::new(shown_folder(test), folder);
         copy.hides_original = test.folder.is_some();
         let mounts = vec![copy, Mount::new("/dev/shm", memory)];

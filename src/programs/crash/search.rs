@@ -291,6 +291,7 @@ impl Test {
         supervisor_failure: &SupervisorFailure,
     ) -> Result<Report, String> {
         let scratch = scratch::folder().map_err(uncopied)?;
+        scratch::set_mode(scratch.path(), 0o711).map_err(uncopied)?;
         let (prepared, end) = (scratch.path().join("prepared"), scratch.path().join("end"));
         let of_user = self.folder.iter().map(|folder| folder.join(FAILURES));
         let own = [scratch.path().to_owned()].into_iter().chain(options.out.canonicalize());

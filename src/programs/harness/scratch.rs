@@ -75,3 +75,13 @@ pub fn abandon(exit: fn() -> !) {
         exit();
     }
 }
+
+/// Gives `folder` this `mode` on Unix. The host's umask must not keep a program that changes its
+/// user from its own files.
+pub fn set_mode(folder: &Path, mode: u32) -> io::Result<()> {
+    #[cfg(unix)]
+    fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(mode))?;
+    #[cfg(not(unix))]
+    let _ = (folder, mode);
+    Ok(())
+}

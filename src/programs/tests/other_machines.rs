@@ -1,5 +1,7 @@
 //! Tests in a container, and traces that travel to another machine.
 
+use std::fs;
+use std::os::unix::fs::DirBuilderExt;
 use std::process::Command;
 use std::thread;
 
@@ -20,6 +22,7 @@ pub fn all() -> Vec<Trial> {
         a_race_replays_with_another_version_of_a_file_without_symbols,
         a_trace_names_neither_checkout_nor_home,
         a_program_may_change_its_root,
+        another_user_reaches_its_private_files_or_the_test_is_incomplete,
     ]
 }
 
@@ -143,5 +146,23 @@ fn a_program_may_change_its_root() {
         folder.expect(&crash(""), 1, "power loss");
     } else {
         folder.expect(&crash(""), 2, "exits with status 77");
+    }
+}
+
+/// Without root, the program stays the owner of all folders, and so passes with both.
+fn another_user_reaches_its_private_files_or_the_test_is_incomplete() {
+    let (folder, elsewhere) = (Folder::new(), Folder::new());
+    let user = if is_root() { "setpriv --reuid=65534 --regid=65534 --clear-groups" } else { "" };
+    folder.write("store.sh", &format!("{user} touch /tmp/a /dev/shm/a && : >file && echo stored"));
+    let closed = elsewhere.path("closed");
+    fs::DirBuilder::new().mode(0o700).create(&closed).unwrap();
+    let crash = "umask 077; ./self crash --no-power-loss --check '[ -e file ] || ! read _' \
+                 -- sh store.sh";
+    for (tmp, status) in [("/tmp".into(), 0), (closed, if is_root() { 3 } else { 0 })] {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", crash]).current_dir(folder.path(""));
+        let output = shell.env("SEEDBED_AS_COMMAND", "1").env("TMPDIR", tmp).output().unwrap();
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+        assert_eq!(String::from_utf8_lossy(&output.stdout).contains("`TMPDIR`"), status == 3);
     }
 }

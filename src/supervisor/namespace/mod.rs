@@ -4,7 +4,7 @@
 mod inodes;
 mod stored_times;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::io;
 #[cfg(unix)]
@@ -131,6 +131,8 @@ pub(crate) struct PrivateFiles {
     pub mounts_in_tmp: Vec<PathBuf>,
     pub inodes: RefCell<Inodes>,
     pub socket_names: RefCell<Vec<SocketName>>,
+    /// The metadata of those directories above `directory` that not all users may enter.
+    pub closed_parents: OnceCell<Vec<std::fs::Metadata>>,
 }
 
 /// A file whose lines the host reads while the machine runs.
@@ -193,11 +195,12 @@ impl Namespace {
             )?;
             mounts.push(Mount::new(Path::new("/").join(name), directory.join(name)));
         }
-        let (copied, inodes, socket_names) = Default::default();
+        let (copied, inodes, socket_names, closed_parents) = Default::default();
         let points = self.mounts.iter().map(|mount| mount.point.clone());
         let mounts_in_tmp = points.filter(|point| point.starts_with(TMP)).collect();
         let directory = directory.to_owned();
-        let private = PrivateFiles { directory, copied, mounts_in_tmp, inodes, socket_names };
+        let private =
+            PrivateFiles { directory, copied, mounts_in_tmp, inodes, socket_names, closed_parents };
         self.private = Some(Rc::new(private));
         self.mounts = mounts.into();
         self.take_inventory();

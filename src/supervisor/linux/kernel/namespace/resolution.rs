@@ -5,7 +5,9 @@
 //! The exception is a link across the border of a mount that hides its original: see `links`.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+use std::fs::Metadata;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
 use nix::Result;
@@ -17,7 +19,9 @@ use super::{is_generated, joined};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::Syscall;
-use crate::namespace::TMP;
+use crate::linux::tracee::Tracee;
+use crate::linux::tracer_error::TracerError;
+use crate::namespace::{PrivateFiles, TMP};
 
 /// The descriptor of the directory where the path in the argument `index` of `call` starts.
 fn start_of(call: &Syscall, index: usize) -> i32 {
@@ -69,6 +73,31 @@ fn access_of(call: &Syscall, index: usize) -> Result<Access> {
     })
 }
 
+impl PrivateFiles {
+    /// Fails as the tracer's error if `real` is a private file, and `tracee` has become a user who
+    /// may not enter the host's directory that has all private files.
+    fn check_reach(&self, tracee: Tracee, real: &Path) -> Result<()> {
+        let closed = self.closed_parents.get_or_init(|| {
+            let parents = self.directory.ancestors().flat_map(Path::metadata);
+            parents.filter(|parent| parent.mode() & S_IXOTH == 0).collect()
+        });
+        if closed.is_empty() || !real.starts_with(&self.directory) {
+            return Ok(());
+        }
+        let owner = tracee.proc_path("").metadata().map_err(|_| Errno::ESRCH)?;
+        let admits = |parent: &Metadata| {
+            parent.uid() == owner.uid()
+                || parent.gid() == owner.gid() && parent.mode() & S_IXGRP != 0
+        };
+        if owner.uid() == nix::unistd::geteuid().as_raw() || closed.iter().all(admits) {
+            return Ok(());
+        }
+        let remedy =
+            "It has changed its user, so set `TMPDIR` to a folder that all users may enter";
+        Err(TracerError::record("reaching its private files", Errno::EACCES, Some(remedy)))
+    }
+}
+
 impl Kernel {
     /// The real path for `path`, which is the argument `index` of `call`; `None` if Linux finds the
     /// same file by `path` itself.
@@ -115,6 +144,7 @@ impl Kernel {
         if real == base.join(path) {
             return Ok(None);
         }
+        self.private_files().map_or(Ok(()), |files| files.check_reach(call.tracee, &real))?;
         // Linux treats a last name that is a dot or two in a way of its own.
         let last = path.as_os_str().as_bytes().rsplit(|byte| *byte == b'/').next();
         Ok(Some(if matches!(last, Some(b"." | b"..")) { real.join(".") } else { real }))
