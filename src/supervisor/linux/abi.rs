@@ -385,6 +385,14 @@ plain_structs! {
         pub linger: i32,
     }
 
+    /// The kernel's `sigaction`.
+    pub(super) struct Sigaction {
+        pub handler: u64,
+        pub flags: u64,
+        pub restorer: u64,
+        pub mask: u64,
+    }
+
     /// An `rlimit64`: the soft and the hard limit on a resource.
     pub(super) struct Rlimit {
         pub cur: u64,

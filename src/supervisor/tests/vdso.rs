@@ -6,7 +6,9 @@ use std::os::unix::fs::FileExt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use nix::libc;
+use nix::sys::signal::SigSet;
 use rustix::time::{ClockId, clock_gettime};
+use seedbed_supervisor::Rules;
 
 use crate::common::{check, guest, lines, shell};
 use crate::containers::inside;
@@ -76,4 +78,23 @@ fn the_uptime_and_the_uuids_of_the_real_proc_are_virtual() {
     assert_eq!(lines(&launch), first);
     launch.seed += 1;
     assert_ne!(lines(&launch)[2], first[2]);
+}
+
+/// Rust handles `SIGSEGV`, to report an overflow of the stack. `cpuid` traps like `rdtsc`.
+#[test]
+fn an_emulated_instruction_with_blocked_signals_keeps_the_handlers() {
+    let mut launch = guest(|| {
+        let caught = || {
+            let status = fs::read_to_string("/proc/self/status").unwrap();
+            let set = status.lines().find_map(|line| line.strip_prefix("SigCgt:\t")).unwrap();
+            u64::from_str_radix(set, 16).unwrap()
+        };
+        let vendor = || std::arch::x86_64::__cpuid(std::hint::black_box(0));
+        let earlier = (vendor(), caught());
+        assert_ne!(earlier.1 & 1 << (libc::SIGSEGV - 1), 0);
+        SigSet::all().thread_block().unwrap();
+        assert_eq!((vendor(), caught()), earlier);
+    });
+    launch.rules = Rules::V4;
+    check(&launch);
 }

@@ -1,5 +1,5 @@
 //! The system calls by which a program would cut the tracer off, get at the real time, or notice
-//! that the tracer has moved it.
+//! what the tracer has done to it.
 //!
 //! Which of them are trapped depends on the host. So they have a seccomp filter of their own, and
 //! the scheduler does not see them: a seed gives the same run with and without them.
@@ -22,7 +22,11 @@ const LOW_MEMORY: i32 = MAP_32BIT | MAP_ANONYMOUS;
 /// The guarded calls for a program of this thread, which `is_moved` to fixed addresses or not.
 pub(super) fn trapped(is_moved: bool) -> Trapped {
     let options = OPTIONS.map(|option| argument_is(0, option).seccomp_rule());
-    let mut all = Trapped::from([(SYS_prctl, options.into()), (SYS_chroot, Vec::new())]);
+    let mut all = Trapped::from([
+        (SYS_prctl, options.into()),
+        (SYS_chroot, Vec::new()),
+        (SYS_rt_sigaction, vec![argument_is(0, SIGSEGV).seccomp_rule()]),
+    ]);
     if credentials::may_lose_access() {
         let numbers = user_ids::SETTERS.iter().chain(&user_ids::GETTERS);
         all.extend(numbers.map(|number| (*number, Vec::new())));
@@ -48,6 +52,7 @@ impl Kernel {
             number if user_ids::GETTERS.contains(&number) => self.get_ids(call),
             SYS_getrlimit | SYS_setrlimit => self.own_address_limit(call).map(Some),
             SYS_chroot => self.chroot(call).map(Some),
+            SYS_rt_sigaction => self.note_segv_handler(call).map(|()| None),
             SYS_mlockall => self.lock_memory(call),
             SYS_mmap if call.arguments()[3] as i32 & LOW_MEMORY == LOW_MEMORY => {
                 self.map_low(call).map(Some)

@@ -32,6 +32,7 @@ mod processes;
 mod real_proc;
 mod robust_futexes;
 mod scheduler;
+mod segv_handler;
 mod signal_files;
 mod signals;
 mod splice;

@@ -19,7 +19,7 @@ use super::futex::ANY_BIT;
 use super::signals::SignalInfo;
 use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
-use crate::linux::abi::{Rusage, SiginfoHead};
+use crate::linux::abi::{Rusage, Sigaction, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, loader, sys};
@@ -60,6 +60,8 @@ pub(super) struct Image {
     pub reserved: u64,
     /// Whether the process would be undumpable without the tracer.
     pub seems_undumpable: bool,
+    /// The handler that the program has installed for `SIGSEGV`.
+    pub segv_handler: Option<Sigaction>,
     /// The addresses at which the process has mapped the shim.
     pub shims: Vec<u64>,
     /// For each address after a `syscall` that the shim could serve, the number of stops there.
@@ -84,8 +86,15 @@ impl Process {
 impl Image {
     /// The image of a child that `fork` creates.
     fn forked(&self) -> Image {
-        let Image { shared, reserved, seems_undumpable, .. } = *self;
-        Image { shared, reserved, seems_undumpable, shims: self.shims.clone(), ..Image::default() }
+        let Image { shared, reserved, seems_undumpable, segv_handler, .. } = *self;
+        Image {
+            shared,
+            reserved,
+            seems_undumpable,
+            segv_handler,
+            shims: self.shims.clone(),
+            ..Image::default()
+        }
     }
 }
 

@@ -160,6 +160,7 @@ impl Kernel {
             libc::SIGSEGV
                 if tracee.is_signal_from_kernel()? && self.emulate_instruction(tracee)? =>
             {
+                self.restore_segv_handler(tracee, process)?;
                 since_syscall.emulated_instructions += 1;
                 if since_syscall.emulated_instructions < EMULATED_INSTRUCTIONS_MAX {
                     return Ok(Next::Resume(0));
