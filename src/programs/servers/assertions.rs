@@ -2,8 +2,9 @@
 //!
 //! An SDK writes to the file that `ANTITHESIS_SDK_LOCAL_OUTPUT` names. It first lists the
 //! assertions of its program, and then reports the first true and the first false result of each.
-//! The file is a regular one, because an SDK may truncate it, which fails for a pipe. To the C
-//! library it looks like a terminal, because the C++ SDK 0.4.5 never flushes it.
+//! The supervisor ignores an SDK's truncation of the file, because a node may have several
+//! processes. To the C library the file looks like a terminal, because the C++ SDK 0.4.5 never
+//! flushes it.
 
 use std::fs::File;
 use std::io::{self, Read, Seek};

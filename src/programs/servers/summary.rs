@@ -286,8 +286,8 @@ impl Summarize for Test {
             totals.statistics.left.notes(|name| format!("{name} has exited before its last step"));
         let unflushed = totals.statistics.unflushed.notes(|name| {
             format!(
-                "{name} must flush each assertion, or a false one goes unnoticed: it has opened \
-                 their file, and has left it empty or with an unfinished line"
+                "{name} must flush each assertion, or a false one goes unnoticed: it has left \
+                 their file empty, stopped within a line, or written many lines at once"
             )
         });
         (old > 0).then_some(warning).into_iter().chain(left).chain(unflushed).collect()

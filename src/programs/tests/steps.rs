@@ -87,6 +87,9 @@ fn a_node_reports_assertions_in_json_lines() {
     run("", &fails, 1, r#"at main.go:7, with the details {"count":2}"#);
     let truncates = ": >$ANTITHESIS_SDK_LOCAL_OUTPUT; sleep 0.01";
     run("", &format!("{truncates}; {fails}"), 1, "violates \"it\"");
+    for truncates in [": >", "truncate --size=0 "] {
+        run("", &format!("{fails}; {truncates}$ANTITHESIS_SDK_LOCAL_OUTPUT"), 1, "violates \"it\"");
+    }
     run("", "echo nonsense >>$ANTITHESIS_SDK_LOCAL_OUTPUT", 3, "can't be read");
 }
 
@@ -121,6 +124,8 @@ fn an_assertion_that_is_never_flushed_is_read_or_gets_a_warning() {
     assert!(!run(&server(true), 0, "1 assertion").contains("must flush"));
     let warning = "s2 must flush each assertion";
     run(&format!("{} buffered", server(false)), 0, warning);
+    let spills = "yes {} | head -n 999 >a; dd if=a of=$ANTITHESIS_SDK_LOCAL_OUTPUT bs=9k";
+    run(&format!("{spills}; echo up; sleep 999"), 0, warning);
     run(r"printf '{}\n{' >$ANTITHESIS_SDK_LOCAL_OUTPUT; echo up; sleep 999", 0, warning);
 }
 

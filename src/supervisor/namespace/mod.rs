@@ -142,6 +142,8 @@ pub(crate) struct ReportFile {
     pub path: PathBuf,
     pub identity: Identity,
     pub has_been_opened: Cell<bool>,
+    /// Whether the last write had many lines at once.
+    pub seems_buffered: Cell<bool>,
 }
 
 /// The host name, the mounts and the IPC of a machine. Unless a namespace has
@@ -211,7 +213,8 @@ impl Namespace {
     /// runs. `fstat` describes it as a terminal, so glibc writes each line without an `fflush`.
     pub fn with_report_file(mut self, path: PathBuf) -> io::Result<Self> {
         let identity = Identity::of(&path.metadata()?);
-        let file = ReportFile { path, identity, has_been_opened: Cell::new(false) };
+        let (has_been_opened, seems_buffered) = Default::default();
+        let file = ReportFile { path, identity, has_been_opened, seems_buffered };
         self.report_file = Some(Rc::new(file));
         Ok(self)
     }
@@ -219,6 +222,12 @@ impl Namespace {
     /// Whether a program has opened the [report file](Self::with_report_file).
     pub fn has_opened_report_file(&self) -> bool {
         self.report_file.as_ref().is_some_and(|file| file.has_been_opened.get())
+    }
+
+    /// Whether the last write to the [report file](Self::with_report_file) seems to come from a
+    /// full buffer, in which further lines may be left.
+    pub fn seems_to_buffer_reports(&self) -> bool {
+        self.report_file.as_ref().is_some_and(|file| file.seems_buffered.get())
     }
 
     /// Looks at which private files exist, after something other than a program has changed them.

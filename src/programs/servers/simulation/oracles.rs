@@ -63,8 +63,9 @@ impl Simulation<'_> {
     pub(super) fn unflushed_nodes(&self) -> Vec<usize> {
         let is_unflushed = |node: &usize| {
             let machine = &self.machines[*node];
-            machine.namespace.has_opened_report_file()
-                && machine.assertions.as_ref().is_some_and(assertions::Output::seems_buffered)
+            machine.namespace.seems_to_buffer_reports()
+                || machine.namespace.has_opened_report_file()
+                    && machine.assertions.as_ref().is_some_and(assertions::Output::seems_buffered)
         };
         (0..self.machines.len()).filter(is_unflushed).collect()
     }

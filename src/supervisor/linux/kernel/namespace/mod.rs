@@ -12,6 +12,7 @@ mod links;
 mod machine_files;
 mod metadata;
 mod process_texts;
+mod report_file;
 mod resolution;
 mod tmp;
 
@@ -122,7 +123,7 @@ impl Kernel {
         kind: Option<NamespaceCall>,
     ) -> Result<Option<Action>> {
         let paths = match kind.filter(|_| self.devices.namespace.is_some()) {
-            None => return Ok(None),
+            None => return self.change_report_file(call),
             Some(NamespaceCall::Paths(_)) if call.has_own_root => return Ok(None),
             Some(NamespaceCall::Paths(indices)) => indices,
             Some(NamespaceCall::Own(handler)) => return handler(self, call).map(Some),
@@ -135,6 +136,7 @@ impl Kernel {
                 None => self.translate_by_mounts(call, path)?,
             };
             let Some(real) = real else { continue };
+            self.open_report_file(call, &real);
             if matches!(call.number(), SYS_execve | SYS_execveat) {
                 return self.replace_executable(call, index, &real).map(|()| None);
             }
@@ -168,16 +170,6 @@ impl Kernel {
         let is_input = matches!(call.number(), SYS_execve | SYS_execveat | SYS_open | SYS_openat);
         if is_input && mount.is_some_and(|mount| mount.has_inputs) && real.is_file() {
             namespace.inputs.borrow_mut().insert(real.to_owned());
-        }
-    }
-
-    /// Notes whether `call`, whose path leads to `real`, opens the namespace's report file.
-    fn note_report_file(&self, call: &Syscall, real: &Path) {
-        if let Some(file) = &self.namespace().report_file
-            && matches!(call.number(), SYS_creat | SYS_open | SYS_openat | SYS_openat2)
-            && file.path == real
-        {
-            file.has_been_opened.set(true);
         }
     }
 

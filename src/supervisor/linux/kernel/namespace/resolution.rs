@@ -140,7 +140,6 @@ impl Kernel {
         let shown = self.across_mount(call, shown, follows_last_link(call, path, access))?;
         let real = self.place(call, &shown, access)?;
         self.note_input(call, &shown, &real);
-        self.note_report_file(call, &real);
         if real == base.join(path) {
             return Ok(None);
         }
