@@ -200,6 +200,13 @@ impl Simulation {
         Ok(Finding { verdict, heading, notes, trace: campaign.shown, source })
     }
 
+    /// The number of other schedules under which the plan of `saved` is replayed.
+    fn schedules_for(&self, saved: &Saved<Test>) -> Result<u32, String> {
+        let measured = share_of(saved).map_or(REPLAY_SCHEDULES, Share::needed);
+        let for_lost = self.test.schedules_for_lost_points(&self.commands, &saved.trace.plan)?;
+        Ok(measured.max(for_lost.unwrap_or(0)))
+    }
+
     /// Runs the plan of `saved` under the schedules up to `last`. Returns the first run that is
     /// violated or incomplete, or else the best one that is not.
     fn search(&self, saved: &Saved<Test>, last: u32) -> Result<Trace, String> {
@@ -235,12 +242,22 @@ impl Simulation {
     fn replay_regression(&self, path: &Path) -> Result<Option<Finding>, String> {
         let saved = Saved::read(path).ok_or_else(|| format!("{} is gone", path.display()))??;
         regressions::check_fit(&self.test, &saved, path)?;
-        let schedules = share_of(&saved).map_or(REPLAY_SCHEDULES, Share::needed);
+        let schedules = self.schedules_for(&saved)?;
         let trace = self.search(&saved, schedules)?;
         if !has_failed(&trace) && !self.has_evidence(&trace) {
             return Err(format!(
                 "{} no longer tests anything: its last steps are not ok. Find its failure again, \
                  or delete it",
+                path.display()
+            ));
+        }
+        if !has_failed(&trace)
+            && self.test.schedules_for_lost_points(&self.commands, &saved.trace.plan)?.is_some()
+        {
+            warn(&format!(
+                "{} may miss its bug: it preempts a thread in a function that this build lacks. It \
+                 passes under {schedules} schedules with similar instructions. Run it with the \
+                 profile in which it was kept, or delete it if that code is gone",
                 path.display()
             ));
         }
@@ -257,8 +274,7 @@ impl Simulation {
             let has_same_targets =
                 saved.test.settings().nemesis_targets == self.test.settings().nemesis_targets;
             if has_same_targets && regressions::check_fit(&self.test, &saved, path).is_ok() {
-                let trace =
-                    self.search(&saved, share_of(&saved).map_or(REPLAY_SCHEDULES, Share::needed))?;
+                let trace = self.search(&saved, self.schedules_for(&saved)?)?;
                 if trace.property().is_some() {
                     return Ok(Some(self.finding(trace, Vec::new(), Source::Kept(path.clone()))));
                 }
@@ -275,7 +291,7 @@ impl Simulation {
         trace.from.clone_from(&saved.trace.from);
         let mut notes = Vec::new();
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
-            let schedules = share_of(saved).map_or(REPLAY_SCHEDULES, Share::needed);
+            let schedules = self.schedules_for(saved)?;
             trace = self.search(saved, schedules)?;
             if has_failed(&trace) {
                 notes.push("the recorded schedule passes now, but this one does not".to_owned());

@@ -115,22 +115,28 @@ impl PreemptionPoints {
         self.0.iter().any(|own| (own.offset, own.code) == (site.offset, site.code))
     }
 
-    /// The points that may stand for `site` in another version of its file: those of its kind in a
-    /// file with its name. Those in its function come first, and then those with similar code.
+    /// Whether the program has neither the instruction of `site`, nor a point of its kind in a
+    /// function with its name. The function may have been inlined, or have lost its symbol.
+    pub fn has_lost(&self, site: &Site) -> bool {
+        let is_alike = |own: &Site| own.kind == site.kind && own.function == site.function;
+        !(self.contains(site) || site.function.is_some() && self.0.iter().any(is_alike))
+    }
+
+    /// The points that may stand for `site` in another build: those of its kind. Those in its
+    /// function come first, then those in its file, and among equals those with similar code.
     pub fn substitutes(&self, site: &Site) -> Vec<&Site> {
-        let is_alike = |own: &&Site| own.kind == site.kind && own.is_in_file(&site.file);
-        let mut all = Vec::from_iter(self.0.iter().filter(is_alike));
+        let mut all = Vec::from_iter(self.0.iter().filter(|own| own.kind == site.kind));
         all.sort_by_key(|own| {
             let is_in_function = own.function.is_some() && own.function == site.function;
-            Reverse((is_in_function, (own.code ^ site.code).trailing_zeros()))
+            let similarity = (own.code ^ site.code).trailing_zeros();
+            Reverse((is_in_function, own.is_in_file(&site.file), similarity))
         });
         all
     }
 
     /// Draws a point like `site`, which may be from another build of the program: of its kind and
-    /// in its function, or else only of its kind.
+    /// in its function.
     pub fn draw_similar(&self, site: &Site, random: &mut Random) -> Option<Site> {
         self.draw_site(&|own| (own.kind, &own.function) == (site.kind, &site.function), random)
-            .or_else(|| self.draw_site(&|own| own.kind == site.kind, random))
     }
 }

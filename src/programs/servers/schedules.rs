@@ -22,6 +22,8 @@ const MEASURED: u32 = 32;
 const MISS: f64 = 0.01;
 /// The fewest and the most other schedules under which a regression test runs.
 const NEEDED: [u32; 2] = [4, 200];
+/// The number of schedules that try one substitute for a lost preemption point.
+const PER_SUBSTITUTE: u32 = 2;
 
 /// Under how many other schedules a plan has failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +66,12 @@ impl Test {
                 && let Some(points) = self.covered(commands)?.points.get(&group)
                 && (number > 0 || !points.contains(site))
             {
-                preemption.site = points.draw_similar(site, random);
+                preemption.site = if points.has_lost(site) {
+                    let index = (number / PER_SUBSTITUTE) as usize;
+                    points.substitutes(site).into_iter().cycle().nth(index).cloned()
+                } else {
+                    points.draw_similar(site, random).or_else(|| Some(site.clone()))
+                };
             }
             // After an edit, threads may pass the point more or less often.
             if number % 2 == 1 {
@@ -77,6 +84,26 @@ impl Test {
             fault.skips = random.below(2 * u64::from(fault.skips) + 2) as u32;
         }
         Ok(plan)
+    }
+
+    /// The number of schedules that try the substitutes for the preemption points of `plan` that
+    /// the programs have lost; `None` if they have lost none.
+    pub fn schedules_for_lost_points(
+        &self,
+        commands: &Commands,
+        plan: &Plan,
+    ) -> Result<Option<u32>, String> {
+        let mut most = None;
+        for planned in &plan.preemptions {
+            let group = self.cluster.nodes[planned.node].group;
+            if let Some(site) = &planned.preemption.site
+                && let Some(points) = self.covered(commands)?.points.get(&group)
+                && points.has_lost(site)
+            {
+                most = most.max(Some(points.substitutes(site).len() as u32));
+            }
+        }
+        Ok(most.map(|substitutes| NEEDED[1].min(substitutes * PER_SUBSTITUTE)))
     }
 
     /// Runs `plan` under the schedules `numbers`, and passes each trace to `take` in their order,
