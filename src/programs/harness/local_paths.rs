@@ -5,7 +5,7 @@
 //! own folders in their place.
 
 use std::env;
-use std::path::{MAIN_SEPARATOR, Path};
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 const CHECKOUT: &str = "${seedbed.checkout}";
 const HOME: &str = "${seedbed.home}";
@@ -37,25 +37,31 @@ fn checkout_of(folder: &Path) -> &Path {
 }
 
 /// Whether a path can begin after the text `before`: after a separator, an escape such as `\n`, a
-/// terminal's colour code, or an option such as `-I`.
+/// terminal's control sequence, an option such as `-I`, or a script that has no spaces.
 fn begins_path(before: &str) -> bool {
     let (rest, word) = before.split_at(before.trim_end_matches(is_in_name).len());
+    let is_control = word.trim_start_matches(|it: char| it.is_ascii_digit()).len() == 1;
     match rest.chars().next_back() {
-        Some('\\') => word.len() <= 1,
-        Some('}') => false,
-        Some('[' | ';') if word.ends_with('m') => true,
-        _ => word.is_empty() || word.starts_with('-'),
+        Some('/') => word.is_empty(),
+        Some('\\') if word.len() == 1 || word.len() == 5 && word.starts_with("u00") => true,
+        Some('[' | '(' | ';') if is_control => true,
+        _ if rest.ends_with(CHECKOUT) || rest.ends_with(HOME) => false,
+        _ => {
+            let is_prose = word.ends_with("...") || !word.ends_with(|it: char| it.is_ascii());
+            is_prose || word.starts_with('-')
+        }
     }
 }
 
 /// Whether `folder` and the text `after` it are a path in that folder. A short name such as `/app`
-/// may also begin a key or a URL, so what follows it must exist, or look like a file.
+/// may also be a key or a URL, so the name of an existing entry must follow it.
 fn is_path_in(folder: &str, after: &str) -> bool {
+    let is_short = folder.rfind('/') == Some(0);
     let Some(rest) = after.strip_prefix('/') else {
-        return !after.trim_start_matches('.').starts_with(is_in_name);
+        return !is_short && !after.trim_start_matches('.').starts_with(is_in_name);
     };
     let name = rest.split(|letter| !is_in_name(letter)).next().unwrap_or_default();
-    folder.rfind('/') > Some(0) || name.contains('.') || Path::new(folder).join(name).exists()
+    !is_short || !name.is_empty() && Path::new(folder).join(name).exists()
 }
 
 /// Replaces `folder` by `placeholder` in the text `json`, wherever a path begins with that folder.
@@ -75,12 +81,15 @@ fn hide(json: &str, checkout: &Path, home: &Path) -> String {
     if home.starts_with(checkout) {
         folders.reverse();
     }
+    let of_shell = PathBuf::from(env::var_os("PWD").unwrap_or_default());
     let mut json = json.replace(PREFIX, ESCAPED_PREFIX);
     for (folder, placeholder) in folders {
-        // `/home` may be a symbolic link, and programs print either form.
-        let forms = folder.canonicalize().into_iter().chain([folder.to_owned()]);
+        // The folder may be reached through a symbolic link, and programs print either form.
+        let real = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+        let leads_there = |path: &&Path| path.canonicalize().is_ok_and(|it| it == real);
+        let forms = [&real, folder].into_iter().chain(of_shell.ancestors().find(leads_there));
         let is_on_all_machines = |text: &str| ["", "/tmp"].contains(&text);
-        for text in forms.filter_map(|form| text_of(&form)).filter(|it| !is_on_all_machines(it)) {
+        for text in forms.filter_map(text_of).filter(|it| !is_on_all_machines(it)) {
             json = replace_folder(&json, &text, placeholder);
         }
     }
@@ -135,6 +144,8 @@ mod tests {
             ),
             ("/users/a/banker file:///users/a", "/runner/banker file:///runner"),
             (r"\u001b[1;2m/users/a", r"\u001b[1;2m/runner"),
+            (r"\u001b[K/users/a\u0000/users/a", r"\u001b[K/runner\u0000/runner"),
+            ("at.../users/a 在/users/a {}/users/a", "at.../runner 在/runner {}/runner"),
             ("/users/a/bank/users/a", "/ci/users/a"),
             ("/users/ab /old/users/a /users/a.b", "/users/ab /old/users/a /users/a.b"),
             ("${seedbed.home} ${seedbed.}", "${seedbed.home} ${seedbed.}"),
@@ -149,6 +160,8 @@ mod tests {
     fn a_container_may_have_short_folders() {
         let stored = hide("/usr/bin/env /usr/key /tmp/a", "/usr".as_ref(), "/tmp".as_ref());
         assert_eq!(stored, "${seedbed.checkout}/bin/env /usr/key /tmp/a");
+        let text = "GET /usr answers, /usr?x=1 /usr/* /usr/a.b";
+        assert_eq!(hide(text, "/usr".as_ref(), "/tmp".as_ref()), text);
         assert_eq!(
             fill("${seedbed.home}/a ${seedbed.checkout}", "/tmp".as_ref(), "/".as_ref()),
             "/a /tmp"

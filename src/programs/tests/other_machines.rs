@@ -105,15 +105,17 @@ fn a_race_replays_with_another_version_of_a_file_without_symbols() {
 
 fn a_trace_names_neither_checkout_nor_home() {
     let (laptop, runner, elsewhere) = (with_store(), with_store(), Folder::new());
-    let (program, checkout) = (std::env::current_exe().unwrap(), laptop.path("self"));
+    std::os::unix::fs::symlink(laptop.path(""), elsewhere.path("link")).unwrap();
+    let (program, checkout) = (std::env::current_exe().unwrap(), elsewhere.path("link/self"));
     let [home, checkout] = [&program, &checkout].map(|it| it.parent().unwrap().to_str().unwrap());
     let of_program =
         format!("-w echo --node-count 1 --time-limit 1 -- '{checkout}/self' node echo none");
     for (name, test) in [("cluster.json", "store.toml"), ("program.json", &of_program)] {
         let mut test = laptop.command(&format!("test --seeds 0 --repeat 1 --save {name} {test}"));
-        assert!(test.env("HOME", home).output().unwrap().status.success());
+        assert!(test.env("HOME", home).env("PWD", checkout).output().unwrap().status.success());
         let trace = laptop.read(name);
         assert!(!trace.contains(checkout) && !trace.contains(home), "{trace}");
+        assert!(!trace.contains(laptop.path("").to_str().unwrap()), "{trace}");
         runner.write(name, &trace);
     }
     drop(laptop);
