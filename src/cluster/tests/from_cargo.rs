@@ -1,15 +1,17 @@
 //! What a user sees: the message of a failure, its files, and the variables of `cargo test`. Each
-//! test runs `counts_never_repeat` in a new process, whose package is a temporary folder.
+//! test runs one of the first two in a new process, whose package is a temporary folder.
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::{env, fs};
+use std::sync::Mutex;
+use std::{env, fs, thread};
 
-use seedbed_cluster::Fault;
+use seedbed_cluster::{Cluster, Fault};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::service::{PORT, ask, count, serve, short};
+use crate::single::increment;
 
 const TEST: &str = "from_cargo::counts_never_repeat";
 
@@ -54,6 +56,22 @@ fn counts_never_repeat() {
         .faults([Fault::PowerLoss])
         .simulate(0..1)
         .assert_holds();
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+fn no_update_is_lost() {
+    let variant = env::var(VARIANT).unwrap_or_default();
+    let is_atomic = variant.is_empty();
+    let cluster = Cluster::blocking_single(move || {
+        let counter = Mutex::new(0);
+        thread::scope(|scope| {
+            scope.spawn(|| increment(&counter, is_atomic));
+            scope.spawn(|| increment(&counter, is_atomic));
+        });
+        assert_eq!(counter.into_inner().unwrap(), 2);
+    });
+    cluster.env(VARIANT, variant).simulate(0..1).assert_holds();
 }
 
 struct Package(TempDir);
@@ -258,4 +276,31 @@ fn a_test_fails_where_ptrace_is_refused() {
     strace.args(["-f", "-o", "/dev/null"]).arg(env::current_exe().unwrap()).args([TEST, "--exact"]);
     let (has_passed, output) = Package::new().run(strace, &[]);
     assert!(!has_passed && output.contains("no cluster can run here"), "{output}");
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+fn a_kept_race_is_found_although_its_function_is_gone() {
+    let package = Package::new();
+    let expect = |variables: &[(&str, &str)], passes: bool| {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args(["from_cargo::no_update_is_lost", "--exact", "--nocapture"]);
+        let (has_passed, output) = package.run(command, variables);
+        assert_eq!(has_passed, passes, "{output}");
+        output
+    };
+    let message = expect(&[BUG, ("SEEDBED_SEEDS", "0..2000"), ("SEEDBED_KEEP", "1")], false);
+    let warning = "may miss its bug";
+    assert!(!expect(&[], true).contains(warning));
+    let path = package.path(after(&message, "kept:"));
+    let mut file: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    for preemption in file["trace"]["plan"]["preemptions"].as_array_mut().unwrap() {
+        if let Some(site) = preemption.get_mut("site").filter(|site| site.is_object()) {
+            (site["offset"], site["function"]) = (8.into(), "inlined".into());
+        }
+    }
+    fs::write(&path, file.to_string()).unwrap();
+    assert!(expect(&[BUG], false).contains("in the regression trace"));
+    assert!(expect(&[], true).contains(warning));
 }

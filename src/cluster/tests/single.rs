@@ -7,7 +7,7 @@ use std::time::Duration;
 use seedbed_cluster::Cluster;
 
 /// Reads a counter under its lock, and writes it under the lock again unless `is_atomic`.
-fn increment(counter: &Mutex<u8>, is_atomic: bool) {
+pub fn increment(counter: &Mutex<u8>, is_atomic: bool) {
     let mut guard = counter.lock().unwrap();
     let read = *guard;
     if !is_atomic {
