@@ -16,10 +16,15 @@ impl Kernel {
     /// Runs a `chroot`, and returns its result.
     pub(super) fn chroot(&mut self, call: &mut Syscall) -> Result<i64> {
         self.has_called_chroot = true;
+        // During a guarded call, the shim's log may still occupy the buffer for a translated path.
+        let buffer = self.lend(call, 0, &[]).ok();
+        let logged = buffer.map(|it| call.tracee.read(it, libc::PATH_MAX as usize)).transpose()?;
         self.namespace_call(call, Some(NamespaceCall::Paths(&[0])))?;
         let shared = self.process(call.process)?.image.shared;
-        with_thread(call.tracee, shared, |it| it.call(libc::SYS_chroot, &call.arguments()))
-            .map(u64::cast_signed)
+        let result =
+            with_thread(call.tracee, shared, |it| it.call(libc::SYS_chroot, &call.arguments()));
+        logged.map(|bytes| self.lend(call, 0, &bytes)).transpose()?;
+        result.map(u64::cast_signed)
     }
 
     /// Whether `tracee` has another root directory than the tracer.
