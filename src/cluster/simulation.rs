@@ -255,9 +255,10 @@ impl Simulation {
             && self.test.schedules_for_lost_points(&self.commands, &saved.trace.plan)?.is_some()
         {
             warn(&format!(
-                "{} may miss its bug: it preempts a thread in a function that this build lacks. It \
-                 passes under {schedules} schedules with similar instructions. Run it with the \
-                 profile in which it was kept, or delete it if that code is gone",
+                "{} may miss its bug: it preempts a thread in code that is not found in this \
+                 build. It passes under {schedules} schedules with similar instructions. If your \
+                 fix has removed that code, delete the trace; otherwise use the profile in which \
+                 it was kept",
                 path.display()
             ));
         }

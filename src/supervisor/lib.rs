@@ -49,6 +49,8 @@
 //! - Before [`Rules::V4`], the instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are
 //!   not seeded, and `cpuid` names the real processor. Since then, that holds only for code without
 //!   an entry in `.eh_frame`, and for the dynamic linker.
+//! - `rdtsc` and these instructions unblock `SIGSEGV` in a thread that blocks it. Its handler is
+//!   then lost if it has `SA_RESETHAND`, and may be lost unless the thread also blocks `SIGBUS`.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.
 //! - seedbed's `docs/system-calls.md` has the limits of each system call. Some fail with `ENOSYS`,
 //!   such as those of `io_uring`, and `signalfd` before [`Rules::V3`]. [`Output::unsupported_call`]

@@ -249,6 +249,7 @@ impl Test {
         [FOLDER, TMP]
             .iter()
             .try_for_each(|name| fs::create_dir_all(root.join(name)))
+            .and_then(|()| scratch::set_mode(&root.join(FOLDER), 0o755))
             .map_err(uncopied)?;
         if let Some(folder) = &self.folder
             && folder::copy(folder, &root.join(FOLDER), omitted)?.is_large()

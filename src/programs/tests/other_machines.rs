@@ -155,7 +155,10 @@ fn a_program_may_change_its_root() {
 fn another_user_reaches_its_private_files_or_the_test_is_incomplete() {
     let (folder, elsewhere) = (Folder::new(), Folder::new());
     let user = if is_root() { "setpriv --reuid=65534 --regid=65534 --clear-groups" } else { "" };
-    folder.write("store.sh", &format!("{user} touch /tmp/a /dev/shm/a && : >file && echo stored"));
+    folder.write(
+        "store.sh",
+        &format!("{user} mktemp >&2 && {user} touch /dev/shm/a && : >file && echo stored"),
+    );
     let closed = elsewhere.path("closed");
     fs::DirBuilder::new().mode(0o700).create(&closed).unwrap();
     let crash = "umask 077; ./self crash --no-power-loss --check '[ -e file ] || ! read _' \

@@ -90,6 +90,7 @@ fn a_node_reports_assertions_in_json_lines() {
     for truncates in [": >", "truncate --size=0 "] {
         run("", &format!("{fails}; {truncates}$ANTITHESIS_SDK_LOCAL_OUTPUT"), 1, "violates \"it\"");
     }
+    run("", &format!("{fails}; cd /seedbed; : >assertions.jsonl"), 1, "violates \"it\"");
     run("", "echo nonsense >>$ANTITHESIS_SDK_LOCAL_OUTPUT", 3, "can't be read");
 }
 

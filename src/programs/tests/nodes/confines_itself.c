@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 int main(int count, char **arguments) {
@@ -13,6 +15,9 @@ int main(int count, char **arguments) {
         return errno == EPERM ? 77 : 1;
     }
     assert(chdir("/") == 0 && strcmp(getcwd(here, sizeof here), "/") == 0);
+    struct sockaddr_un name = {AF_UNIX, "/tmp/socket"};
+    assert(bind(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&name, sizeof name) == 0);
+    assert(unlink(name.sun_path) == 0);
     int file = open("/tmp/next", O_WRONLY | O_CREAT, 0644);
     assert(write(file, "new\n", 4) == 4 && fsync(file) == 0);
     assert(rename("/tmp/next", "/tmp/config") == 0);

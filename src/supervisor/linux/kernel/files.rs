@@ -209,8 +209,9 @@ impl Kernel {
         let file = self.file(call)?;
         self.note_read(&file);
         if let Some(text) = real_proc::virtual_text(&file) {
-            return real_proc::read_text(call, chunks(call)?, &file, &text(self))
-                .map(Action::Return);
+            let length = real_proc::read_text(call, chunks(call)?, &file, &text(self))?;
+            // Threads switch as if Linux had run the call.
+            return call.answer(length).map(|()| Action::Pass);
         } else if !RANDOM_DEVICES.contains(&file.status.st_rdev) {
             return Ok(Action::Pass);
         }

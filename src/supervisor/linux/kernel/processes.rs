@@ -62,6 +62,8 @@ pub(super) struct Image {
     pub seems_undumpable: bool,
     /// The handler that the program has installed for `SIGSEGV`.
     pub segv_handler: Option<Sigaction>,
+    /// Whether a `SIGSEGV` has been delivered to the process.
+    pub has_had_segv: bool,
     /// The addresses at which the process has mapped the shim.
     pub shims: Vec<u64>,
     /// For each address after a `syscall` that the shim could serve, the number of stops there.

@@ -31,15 +31,17 @@ impl Kernel {
     /// Installs the handler of `process` again, if the emulated instruction at which `tracee` has
     /// stopped has removed it.
     pub(super) fn restore_segv_handler(&mut self, tracee: Tracee, process: Id) -> Result<()> {
-        let Image { shared, segv_handler: Some(action), .. } = self.process(process)?.image else {
+        let Image { shared, segv_handler: Some(action), has_had_segv, .. } =
+            self.process(process)?.image
+        else {
             return Ok(());
         };
         // Reading `/proc` each time would be slow. A thread that has blocked all signals still
-        // blocks `SIGBUS`.
+        // blocks `SIGBUS`, and `SIGSEGV` alone is blocked while its handler runs.
         let mask = sys::swap_signal_mask(tracee.0, 0)?;
         sys::swap_signal_mask(tracee.0, mask)?;
         let caught = || ProcFile::read(tracee.0, "status").number("SigCgt", 16).unwrap_or(0);
-        if mask & bit(SIGBUS) == 0 || caught() & bit(SIGSEGV) != 0 {
+        if mask & bit(SIGBUS) == 0 && !has_had_segv || caught() & bit(SIGSEGV) != 0 {
             return Ok(());
         }
         with_thread(tracee, shared, |injector| {

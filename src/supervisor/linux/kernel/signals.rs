@@ -144,6 +144,7 @@ impl Kernel {
         if bit(number) & STOPPING != 0 {
             return Ok(0);
         }
+        self.process(process)?.image.has_had_segv |= number == libc::SIGSEGV;
         if matches!(ptrace::getsiginfo(tracee.0)?.si_code, libc::SI_USER | libc::SI_TKILL) {
             sys::set_signal_info(tracee.0, self.signal_info(process, number).siginfo())?;
         }

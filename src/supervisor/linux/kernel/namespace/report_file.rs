@@ -1,7 +1,7 @@
 //! The file whose lines the host reads while the machine runs.
 //!
 //! Several processes may open that file, and each may truncate it. No line may get lost before the
-//! host has read it, so a program can only append.
+//! host has read it, so `open` appends, and `ftruncate` does nothing.
 
 use std::path::Path;
 

@@ -140,7 +140,9 @@ impl Kernel {
         let shown = self.across_mount(call, shown, follows_last_link(call, path, access))?;
         let real = self.place(call, &shown, access)?;
         self.note_input(call, &shown, &real);
-        if real == base.join(path) {
+        // The caller recognises the report file by its real path.
+        let is_report = self.namespace().report_file.as_ref().is_some_and(|it| it.path == real);
+        if real == base.join(path) && !is_report {
             return Ok(None);
         }
         self.private_files().map_or(Ok(()), |files| files.check_reach(call.tracee, &real))?;

@@ -46,6 +46,9 @@ impl Kernel {
     fn socket_file(&mut self, call: &Syscall, path: &Path) -> Result<PathBuf> {
         let is_binding = call.number() == libc::SYS_bind;
         let mounted = match self.private_files() {
+            _ if call.has_own_root => {
+                path.strip_prefix("/").ok().map(|within| call.tracee.proc_path("root").join(within))
+            }
             Some(_) => {
                 let access = if is_binding { Access::Change } else { Access::Read };
                 self.translate(call, libc::AT_FDCWD, path, access)?
@@ -84,6 +87,7 @@ impl Kernel {
                 let file = self.socket_file(call, OsStr::from_bytes(path).as_ref())?;
                 // A relative path may be shorter, and does not show where the machine's files are.
                 let is_usable = self.private_files().is_some()
+                    && !call.has_own_root
                     && FAMILY.len() + file.as_os_str().len() < ADDRESS_SIZE;
                 let name = match is_usable {
                     true => file.clone(),

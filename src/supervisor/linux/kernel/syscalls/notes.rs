@@ -181,7 +181,7 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "A namespace does not translate the path, and no power loss undoes a change."),
         (Note::OwnRoot,
             "The namespace's files, such as `/etc/hosts`, are not in the new root. The disk does \
-             not follow an absolute symbolic link there."),
+             not follow an absolute symbolic link there, nor `/..`."),
         (Note::Inherited,
             "The user, the kernel's version and most limits are the host's. The soft limits start \
              at 1,024 open files, 8 MB of stack and no core file. In a [container](containers.md), \
