@@ -9,11 +9,12 @@ use nix::Result;
 use nix::libc::*;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::files::CHUNK;
 use crate::linux::kernel::thread::{Action, Syscall};
 
 /// The fewest bytes that a write has if a full buffer is its cause.
 const BUFFER_MIN: usize = 1000;
+/// The most bytes of a write in which a second line is looked for.
+const INSPECTED_MAX: usize = 1 << 16;
 
 impl Kernel {
     /// Makes `call` append, if it opens the path `real` and that is the report file.
@@ -45,7 +46,7 @@ impl Kernel {
                 return call.answer(0).map(|()| Some(Action::Pass));
             }
             let [_, address, length, ..] = call.arguments();
-            let bytes = call.tracee.read(address, CHUNK.min(length as usize))?;
+            let bytes = call.tracee.read(address, INSPECTED_MAX.min(length as usize))?;
             let has_several_lines = bytes.trim_ascii().contains(&b'\n');
             file.seems_buffered.set(bytes.len() >= BUFFER_MIN && has_several_lines);
         }
