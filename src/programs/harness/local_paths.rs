@@ -37,7 +37,7 @@ fn checkout_of(folder: &Path) -> &Path {
 }
 
 /// Whether a path can begin after the text `before`: after a separator, an escape such as `\n`, a
-/// terminal's control sequence, an option such as `-I`, or a script that has no spaces.
+/// terminal's control sequence, an option such as `-I`, an ellipsis, or a non-ASCII letter.
 fn begins_path(before: &str) -> bool {
     let (rest, word) = before.split_at(before.trim_end_matches(is_in_name).len());
     let is_control = word.trim_start_matches(|it: char| it.is_ascii_digit()).len() == 1;

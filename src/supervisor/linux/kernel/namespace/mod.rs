@@ -106,7 +106,7 @@ impl Kernel {
     /// Copies `bytes` to the process of `call`, for a replaced argument, and returns their address.
     /// `slot` selects one of two buffers, which are valid until the thread goes on.
     pub(super) fn lend(&self, call: &Syscall, slot: usize, bytes: &[u8]) -> Result<u64> {
-        // The shim's log is there, and is empty while a call is handled.
+        // The shim's log is there, and is empty while a call is handled, unless that is guarded.
         let shared = self.processes[&call.process].image.shims.first().ok_or(Errno::ENOSYS)?;
         let address = shared + (Shared::SIZE - (slot + 1) * PATH_SIZE) as u64;
         if bytes.len() > PATH_SIZE {
