@@ -12,7 +12,7 @@ use crate::world::panics::{Author, by, catch};
 use crate::world::{CALLS_RETURN, FINAL_CALLS, Instance, Params, SettingRow, Settings};
 
 use super::assumption::Assumptions;
-use super::draft::{Draft, NewStateClasses};
+use super::draft::{Declared, Draft, NewStateClasses};
 use super::instance::{Overrides, instance_under};
 use super::{KnownBug, Profile, Scenario};
 
@@ -266,6 +266,24 @@ impl AnyScenario {
     /// behaves like the correct protocol.
     pub fn unread_bugs(&self) -> Vec<&str> {
         self.bugs.unread().collect()
+    }
+
+    /// A copy that has the seeded bugs of `other` in place of its own. Its worlds, workload,
+    /// properties and expected result stay, so a check shows whether it would notice these bugs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_bugs_of(&self, other: &AnyScenario) -> AnyScenario {
+        let mut typed = self.typed.copy();
+        Declared::edit(typed.fields().declared).bugs = other.bugs.clone();
+        AnyScenario { bugs: other.bugs.clone(), typed: typed.into(), ..self.clone() }
+    }
+
+    /// A copy whose protocol has the configuration of `other`; `None` if the types differ.
+    #[doc(hidden)]
+    pub fn with_config_of(&self, other: &AnyScenario) -> Option<AnyScenario> {
+        let mut typed = self.typed.copy();
+        typed.copy_config(&*other.typed)?;
+        Some(AnyScenario { typed: typed.into(), ..self.clone() })
     }
 
     /// Whether `check` covers only the runs with a [given beginning](Scenario::begins_with).

@@ -191,6 +191,9 @@ impl Outline {
 pub(super) trait Draft: Any + Send + Sync {
     fn copy(&self) -> Box<dyn Draft>;
 
+    /// Takes over the protocol's configuration from another draft; `None` if the types differ.
+    fn copy_config(&mut self, other: &dyn Draft) -> Option<()>;
+
     fn fields(&mut self) -> Fields<'_>;
 
     fn outline(&self) -> Outline;
@@ -214,6 +217,11 @@ impl<P: Protocol> Scenario<P> {
 impl<P: Protocol> Draft for Scenario<P> {
     fn copy(&self) -> Box<dyn Draft> {
         Box::new(self.clone())
+    }
+
+    fn copy_config(&mut self, other: &dyn Draft) -> Option<()> {
+        self.config = (other as &dyn Any).downcast_ref::<Self>()?.config.clone();
+        Some(())
     }
 
     fn fields(&mut self) -> Fields<'_> {
