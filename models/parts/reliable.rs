@@ -41,6 +41,14 @@ pub enum Bug {
     Reconnects,
 }
 
+/// Bugs of a link's receiver.
+#[derive(Debug, PartialEq)]
+#[non_exhaustive]
+pub enum ReceiverBug {
+    /// A node delivers each copy of a message.
+    NoDeduplication,
+}
+
 pub const SENDS_AGAIN: Marker<NodeId> = Marker::new("a message is sent again");
 pub const COMES_TWICE: Marker<NodeId> = Marker::new("a message comes twice");
 pub const RECOVERS: Marker<NodeId> = Marker::new("a node restarts with its state");
@@ -123,7 +131,10 @@ impl<P: Checkable> Protocol for Reliable<P> {
                 self.run(Fired(timer), ctx)
             }
             Recv(from, Packet::Plain(msg)) => self.run(Recv(from, msg), ctx),
-            Recv(from, Packet::Data(number, _)) if number < self.links[from.index()].taken => {
+            Recv(from, Packet::Data(number, _))
+                if number < self.links[from.index()].taken
+                    && !ctx.has(ReceiverBug::NoDeduplication) =>
+            {
                 ctx.mark(COMES_TWICE, from);
                 vec![Effect::Send(from, Packet::Ack(number))]
             }
@@ -274,11 +285,13 @@ impl<P: Checkable> Reliable<P> {
         let written = effects.extract_if(.., |effect| matches!(effect, Effect::Save(_))).last();
         let written = if let Some(Effect::Save((_, new))) = &written { new } else { own };
         let is_saved = || written == own && saved.as_ref().is_some_and(|it| self.is_saved_as(it));
+        let announce = |ctx: &mut Context<Self>| effects.into_iter().for_each(|it| ctx.put(it));
         if ctx.config.saves && !is_saved() {
-            ctx.save((Some(self.clone()), written.clone()));
-            ctx.sync();
+            let disk = (Some(self.clone()), written.clone());
+            recovery::persist_then(ctx, disk, announce);
+        } else {
+            announce(ctx);
         }
-        effects.into_iter().for_each(|effect| ctx.put(effect));
         match ctx.config.timeout.filter(|_| sets_timer) {
             Some(_) if self.links.iter().all(|it| it.unacked.is_empty()) => {
                 ctx.disarm(Timer::Resend)
@@ -296,8 +309,9 @@ impl<P: Checkable> Reliable<P> {
 }
 
 impl<M> Link<M> {
+    /// Drops the first message. There is none if a bug of recovery has lost it.
     fn advance(&mut self) {
-        self.unacked.remove(0);
+        self.unacked = self.unacked.drain(..).skip(1).collect();
         self.acked += 1;
     }
 }
