@@ -109,3 +109,18 @@ fn the_verdicts_are_as_expected_and_the_page_is_written() {
     let html = std::fs::read_to_string(&page).expect("the page is written");
     assert!(html.contains("writes land in grant order"));
 }
+
+#[test]
+fn each_correct_scenario_fails_with_the_mistake_of_its_broken_variant() {
+    let catalogue = catalogue();
+    for (_, names) in SUBJECTS {
+        let [correct, broken] = names.map(|name| named(&catalogue, name).expect("it is listed"));
+        assert_eq!(correct.small, broken.small, "{names:?} differ in size");
+        let property = broken.expect(&broken.small).violated().expect("it is broken");
+        let planted = correct.with_bugs_of(broken).with_config_of(broken).expect("one protocol");
+        let planted = planted.with_only_property(property).expect("both have the property");
+        let report = planted.model_check(&correct.small_settings(), CheckOptions::default());
+        let report = report.expect("it can be checked");
+        assert_eq!(report.verdict.violation().map(|it| &*it.property), Some(property), "{report}");
+    }
+}
