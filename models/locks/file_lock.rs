@@ -319,7 +319,8 @@ fn no_expiry() -> Scenario<FileLock> {
         })
 }
 
-/// Every fault that the lock tolerates. In the large world, two clients share each node.
+/// Every fault that the lock tolerates. The small world has a reader and two writers. In the large
+/// world, two clients share each node.
 ///
 /// One writer writes 0, which is also the checksum of no blocks. Only the file's length then tells
 /// a reader that the first block is not a complete file.
@@ -327,7 +328,7 @@ fn all_faults() -> Scenario<FileLock> {
     base()
         .variant("all-faults")
         .about("Writers crash and cancel their calls, and the lock becomes free again.")
-        .crashes(1)
+        .small(|world| world.nodes(4).clients(3).crashes(1))
         .large(|world| world.nodes(4).clients(6).calls(8).crashes(2).torn(1).pauses(3).cancels(2))
         .workload(|client| {
             let op = match (client.id, client.number) {

@@ -82,6 +82,8 @@ pub enum ProgressBug {
     IgnoresRelease,
     /// A restarted server treats the last lease as live, but arms no timer for it.
     NeverExpires,
+    /// A client waits for the store's response without a timeout.
+    NoTimeout,
 }
 
 settings! {
@@ -282,8 +284,7 @@ impl Server {
                     ctx.save(self.issued);
                     ctx.sync();
                 } else {
-                    ctx.save(self.issued);
-                    ctx.sync();
+                    recovery::persist(ctx, self.issued);
                     ctx.send(client, grant);
                 }
                 ctx.arm(Timer::Expire, ctx.config.lease);
@@ -343,7 +344,9 @@ impl Client {
             }
             Recv(_, Msg::Grant(_, token)) => ctx.mark(TOO_LATE, token),
             Call(call, Op::Write(token)) if self.acquired(token).is_some() => {
-                ctx.arm(Timer::Lapse(call), ctx.config.belief);
+                if !ctx.has(ProgressBug::NoTimeout) {
+                    ctx.arm(Timer::Lapse(call), ctx.config.belief);
+                }
                 ctx.send(STORE, Msg::Write(call, token));
                 self.open.insert(call);
             }

@@ -22,7 +22,7 @@ use models_parts::recovery;
 use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::scenario::Assumption::{NoCancel, NoCrash, NoLoss, NoPartition, NoPause};
-use seedbed::world::Clocks;
+use seedbed::world::{CALLS_RETURN, Clocks};
 use seedbed::{Shown, show};
 
 use super::{
@@ -38,7 +38,7 @@ pub enum Bug {
     ClientTime,
 }
 
-/// Bugs that leave the lock safe, but make an acquire fail although the lock is free.
+/// Bugs that leave the lock safe, but make an acquire fail or block although the lock is free.
 #[derive(Debug, PartialEq)]
 #[non_exhaustive]
 pub enum ProgressBug {
@@ -46,6 +46,16 @@ pub enum ProgressBug {
     StaleTimeout,
     /// The database updates the row only if it has not expired.
     ReversedTest,
+    /// A client waits for the database without a timeout.
+    NoTimeout,
+}
+
+/// Mistakes in the client's measurement of its lease.
+#[derive(Debug, PartialEq)]
+#[non_exhaustive]
+pub enum LeaseBug {
+    /// A client measures its lease from the response, and not from its request.
+    FromGrant,
 }
 
 settings! {
@@ -128,13 +138,14 @@ impl Protocol for LockRow {
                 let has_expired = row.until <= now;
                 let is_free =
                     if ctx.has(ProgressBug::ReversedTest) { !has_expired } else { has_expired };
-                if is_free {
-                    *row = Row { until: now + lease, updates: row.updates + 1 };
-                    ctx.save(*row);
-                    ctx.sync();
-                    ctx.mark(GRANTS, row.updates);
+                if !is_free {
+                    return ctx.send(client, Msg::Answer(call, None));
                 }
-                ctx.send(client, Msg::Answer(call, is_free.then_some(row.updates)));
+                *row = Row { until: now + lease, updates: row.updates + 1 };
+                recovery::persist_then(ctx, *row, |ctx| {
+                    ctx.mark(GRANTS, row.updates);
+                    ctx.send(client, Msg::Answer(call, Some(row.updates)));
+                });
             }
             (LockRow::Client(client), Call(call, Op::Acquire)) => {
                 *client = Client { open: Some((call, ctx.now())), ..Client::default() };
@@ -146,7 +157,9 @@ impl Protocol for LockRow {
             }
             (LockRow::Client(client), Fired(Timer::Connected)) => {
                 client.asked = ctx.now();
-                ctx.arm(Timer::Timeout, lease);
+                if !ctx.has(ProgressBug::NoTimeout) {
+                    ctx.arm(Timer::Timeout, lease);
+                }
                 if let Some((call, called)) = client.open {
                     ctx.send(DATABASE, Msg::Ask(call, called));
                 }
@@ -155,6 +168,9 @@ impl Protocol for LockRow {
                 if client.open.is_some_and(|(open, _)| open == call) =>
             {
                 (client.open, client.granted) = (None, granted);
+                if ctx.has(LeaseBug::FromGrant) {
+                    client.asked = ctx.now();
+                }
                 ctx.disarm(Timer::Timeout);
                 ctx.reply(call, granted.is_some());
             }
@@ -222,6 +238,13 @@ pub fn scenarios() -> Vec<Scenario<LockRow>> {
         .about("The database computes the expiry time at the grant, so pauses are harmless.")
         .small(|world| world.calls(2).delay(0..=0).pause(4).pauses(1).horizon(5))
         .large(|world| world.calls(30).scale(10).delay(0..=1).pauses(30).horizon(600));
+    let partitioned = database_time
+        .variant("partitioned")
+        .about("A partition delays a grant, and the client's lease still expires first.")
+        .small(|world| world.pauses(0).partitions(1))
+        .large(|world| network_faults(world).delay(0..=0).pauses(0))
+        .large(|world| world.crashes(4).torn(2).lost_saves(3))
+        .calls_return();
     let (alone, all_faults) = (lone_client(), all_faults());
     vec![
         database_time.clone(),
@@ -237,6 +260,14 @@ pub fn scenarios() -> Vec<Scenario<LockRow>> {
         all_faults
             .breaks(ProgressBug::StaleTimeout, ASKS)
             .about("The timeout of a cancelled acquire makes the next one fail at once."),
+        partitioned.clone(),
+        partitioned
+            .breaks(LeaseBug::FromGrant, NEWEST)
+            .about("A partition delays a grant, from whose arrival the client measures its lease."),
+        partitioned
+            .breaks(ProgressBug::NoTimeout, CALLS_RETURN)
+            .about("An acquire has no timeout, so it never returns if a message is lost.")
+            .small(|world| world.partitions(0).losses(1)),
     ]
 }
 
@@ -278,12 +309,12 @@ fn lone_client() -> Scenario<LockRow> {
         .unaffected(["skew"], "no node compares its clock with that of another node")
 }
 
-/// Every fault that the lock tolerates. The small world has one client, which cancels a call.
+/// Every fault that the lock tolerates. In the small world, one of two clients cancels a call.
 fn all_faults() -> Scenario<LockRow> {
     base()
         .named("lock-row/all-faults")
         .about("Only the newest grant is used under any fault, if clocks neither drift nor jump.")
-        .small(|world| world.nodes(2).clients(1).calls(2).delay(1..=2).horizon(6).cancels(1))
+        .small(|world| world.calls(2).delay(1..=2).horizon(6).cancels(1))
         .large(|world| world.nodes(4).clients(3).calls(15).scale(10).delay(0..=2).horizon(600))
         .large(|world| network_faults(world).pauses(4).pause(6).cancels(6).skew(10))
         .large(|world| world.crashes(4).torn(2).lost_saves(3))

@@ -52,7 +52,7 @@ pub enum Bug {
     ServersClock,
 }
 
-/// Bugs of the server's rule for a client that asks again, and for the end of a lease.
+/// Bugs of the server's rule for a client that asks again, and of the end of a lease.
 #[derive(Debug, PartialEq)]
 #[non_exhaustive]
 pub enum GrantBug {
@@ -62,6 +62,8 @@ pub enum GrantBug {
     RefusesHolder,
     /// The server arms no timer for a lease.
     NeverExpires,
+    /// A client measures its lease from the arrival of the grant, and not from its request.
+    FromGrant,
 }
 
 settings! {
@@ -231,7 +233,8 @@ impl Client {
             Call(call, Op::Acquire) => {
                 self.open = Some((call, ctx.now()));
                 self.granted = None;
-                if lease > 0 && !ctx.has(Bug::OwnClock) && !ctx.has(Bug::ServersClock) {
+                let reads_clock = ctx.has(Bug::OwnClock) || ctx.has(Bug::ServersClock);
+                if lease > 0 && !reads_clock && !ctx.has(GrantBug::FromGrant) {
                     ctx.arm(Timer::Lapse, belief);
                 }
                 ctx.send(SERVER, Msg::Ask(call));
@@ -243,6 +246,9 @@ impl Client {
                 } else {
                     ctx.has(Bug::ServersClock).then_some(ends)
                 };
+                if lease > 0 && ctx.has(GrantBug::FromGrant) {
+                    ctx.arm(Timer::Lapse, belief);
+                }
                 self.granted = Some(Grant { call, number, end });
                 ctx.reply(call, true);
             }
@@ -313,6 +319,10 @@ pub fn scenarios() -> Vec<Scenario<LockServer>> {
         all_faults
             .breaks(GrantBug::NeverExpires, FREE)
             .about("A lease that its client does not release never ends."),
+        partitioned(),
+        partitioned()
+            .breaks(GrantBug::FromGrant, NEWEST)
+            .about("A partition delays a grant, from whose arrival the client measures its lease."),
     ]
 }
 
@@ -411,8 +421,22 @@ fn alone_leased() -> Scenario<LockServer> {
         .large(|world| world.calls(20))
 }
 
+/// Two clients whose requests are answered in time, unless a fault prevents it.
+fn partitioned() -> Scenario<LockServer> {
+    const OPS: [Op; 3] = [Op::Acquire, Op::Use, Op::Release];
+    base()
+        .named("lock-server/partitioned")
+        .about("A partition delays a grant, and the client's lease still ends before the server's.")
+        .with(|config| (config.lease, config.belief, config.end) = (5, 3, u32::MAX))
+        .small(|world| world.calls(3).clocks(Clocks::Perfect).delay(0..=1).partitions(1))
+        .large(|world| network_faults(world).nodes(4).clients(3).calls(18))
+        .workload(|client| (client.node(), OPS[usize::from(client.number) % OPS.len()]))
+        .in_the_end(FREE, is_free)
+}
+
 /// Leases under every fault that they tolerate. A message may take longer than a client waits, and
-/// a client tries to use the lock whatever its last call returned.
+/// a client tries to use the lock whatever its last call returned. With few calls, the other
+/// clients only request the lock once, which keeps the search small.
 fn all_faults() -> Scenario<LockServer> {
     const OPS: [Op; 6] = [Op::Acquire, Op::Acquire, Op::Use, Op::Use, Op::Release, Op::Use];
     base()
@@ -420,12 +444,15 @@ fn all_faults() -> Scenario<LockServer> {
         .about("With leases, only the newest grant is used, and the lock becomes free again.")
         .with(leased)
         .steady_servers()
-        .small(|world| world.nodes(2).clients(1).calls(3).clocks(Clocks::Perfect).delay(0..=5))
+        .small(|world| world.calls(3).clocks(Clocks::Perfect).delay(0..=5))
         .cancels(1)
         .large(|world| world.nodes(4).clients(3).calls(18).scale(10).drift(1).delay(0..=3))
         .large(|world| network_faults(world).crashes(2).torn(1).cancels(3).patience(1))
         .large(wall_clock_faults)
-        .workload(|client| (client.node(), OPS[usize::from(client.number) % OPS.len()]))
+        .workload(|client| {
+            let is_done = client.params.calls <= 3 && client.id > 0 && client.number > 0;
+            (!is_done).then(|| (client.node(), OPS[usize::from(client.number) % OPS.len()]))
+        })
         .in_the_end(FREE, is_free)
         .unaffected(["skew", "jump"], "timers end the leases")
 }

@@ -64,6 +64,18 @@ pub enum ProgressBug {
     NeverResumes,
 }
 
+/// Mistakes of a client that a fault exposes.
+#[derive(Debug, PartialEq)]
+#[non_exhaustive]
+pub enum ClientBug {
+    /// A client starts its timer when a majority has granted the lock, and not at its request.
+    FromGrant,
+    /// A client counts responses instead of servers.
+    CountsCopies,
+    /// A client's validity time is as long as a lease.
+    NoMargin,
+}
+
 settings! {
     #[derive(Clone, Default)]
     pub struct Config {
@@ -151,8 +163,7 @@ impl Protocol for QuorumLock {
             }
             return QuorumLock::Server(Server::Restarted);
         }
-        ctx.save(true);
-        ctx.sync();
+        recovery::persist(ctx, true);
         QuorumLock::Server(Server::Free)
     }
 
@@ -233,9 +244,12 @@ impl Client {
         match input {
             Call(call, Op::Acquire) => {
                 let Config { lease, margin, .. } = *ctx.config;
+                let margin = if ctx.has(ClientBug::NoMargin) { 0 } else { margin };
                 let adds = ctx.has(Bug::AddsMargin);
                 // Servers measure from their grants, which come later.
-                ctx.arm(Timer::Lapse, if adds { lease + margin } else { lease - margin });
+                if !ctx.has(ClientBug::FromGrant) {
+                    ctx.arm(Timer::Lapse, if adds { lease + margin } else { lease - margin });
+                }
                 ctx.broadcast(SERVERS, Msg::Ask(call));
                 *self = Client::Asking { call, granted: BTreeSet::new(), busy: BTreeSet::new() };
             }
@@ -265,11 +279,14 @@ impl Client {
             return;
         }
         let same = if grants { granted } else { busy };
-        same.insert(server);
-        if same.len() < MAJORITY {
+        let counts_twice = !same.insert(server) && ctx.has(ClientBug::CountsCopies);
+        if same.len() + usize::from(counts_twice) < MAJORITY {
             return;
         }
         if grants {
+            if ctx.has(ClientBug::FromGrant) {
+                ctx.arm(Timer::Lapse, ctx.config.lease - ctx.config.margin);
+            }
             *self = Client::Holding(to);
         } else {
             self.release(ctx);
@@ -290,7 +307,7 @@ impl Client {
 const ONE_BELIEVER: &str = "one believer";
 const REMEMBERS: &str = "a running server will notice its restart";
 
-/// The scenarios. Each adds one kind of fault: clock jumps, drift, or crashes.
+/// The scenarios. Each adds one kind of fault: clock jumps, drift, crashes or partitions.
 pub fn scenarios() -> Vec<Scenario<QuorumLock>> {
     let timer = exact()
         .about("Timers expire the leases, so a clock jump can't create a second majority.")
@@ -307,7 +324,12 @@ pub fn scenarios() -> Vec<Scenario<QuorumLock>> {
         .large(|world| world.crashes(20))
         .covers([EXPIRES.name, WAITS.name]);
     let (alone, all_faults) = (lone_client(), all_faults());
-    vec![
+    let first_boot = all_faults
+        .variant("first-boot")
+        .about("A server joins late, and a crash may interrupt its first boot.")
+        .small(|world| Params { delay: None, ..world.clocks(Clocks::Asynchronous) })
+        .small(|world| world.clients(1).joins(2));
+    let mut scenarios = vec![
         timer.clone(),
         timer
             .breaks(Bug::WallClock, ONE_BELIEVER)
@@ -339,9 +361,34 @@ pub fn scenarios() -> Vec<Scenario<QuorumLock>> {
         all_faults
             .breaks(ProgressBug::NeverResumes, FREE)
             .about("A restarted server waits forever for the end of the leases that it forgot."),
-        all_faults
+        first_boot.clone(),
+        first_boot
             .breaks(recovery::Bug::NoSyncAtBoot, REMEMBERS)
             .about("A server restarts after a torn first boot, and syncs nothing."),
+        drift
+            .breaks(ClientBug::NoMargin, ONE_BELIEVER)
+            .about("Without a margin, a client's slow timer outlasts the servers' fast ones."),
+    ];
+    scenarios.extend(network());
+    scenarios
+}
+
+/// The scenarios with faults of the network.
+fn network() -> [Scenario<QuorumLock>; 3] {
+    let partitioned = exact()
+        .variant("partitioned")
+        .about("A partition delays the grants, and the validity time still ends before the leases.")
+        .partitions(1)
+        .large(|world| network_faults(world).calls(15).delay(1..=1));
+    [
+        partitioned.clone(),
+        partitioned
+            .breaks(ClientBug::FromGrant, ONE_BELIEVER)
+            .about("A client measures its validity time from grants that a partition has delayed."),
+        partitioned
+            .breaks(ClientBug::CountsCopies, ONE_BELIEVER)
+            .about("A client takes one grant and its duplicate for a majority.")
+            .small(|world| world.partitions(0).duplicates(1)),
     ]
 }
 
@@ -377,13 +424,13 @@ fn lone_client() -> Scenario<QuorumLock> {
         .unaffected(["loss"], "the other two servers are a majority")
 }
 
-/// Every fault that the lock tolerates. In the small world the last server joins late, so that a
-/// crash may interrupt its first boot.
+/// Every fault that the lock tolerates. In the small world, two clients contend during a crash.
 fn all_faults() -> Scenario<QuorumLock> {
     base()
         .named("quorum-lock/all-faults")
         .about("At most one client believes it has the lock, and every lease ends.")
-        .small(|world| world.clients(1).joins(2).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.clocks(Clocks::Perfect).delay(1..=1))
+        .small(|world| world.crashes(1).torn(1).lost_saves(1))
         .large(|world| world.clients(3).calls(15).joins(0).scale(4).drift(1).delay(0..=2))
         .large(|world| network_faults(world).crashes(4).torn(2).lost_saves(2).cancels(2))
         .large(wall_clock_faults)

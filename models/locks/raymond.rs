@@ -25,6 +25,14 @@ pub enum Bug {
     AsksAgain,
 }
 
+/// Mistakes that FIFO links hide.
+#[derive(Debug, PartialEq)]
+#[non_exhaustive]
+pub enum OrderBug {
+    /// A node ignores a request from the direction of the token.
+    IgnoresHolder,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Msg {
     Request,
@@ -61,6 +69,8 @@ impl Protocol for Raymond {
             Call(call, Op::Release) => {
                 self.is_inside = false;
                 ctx.reply(call, Op::Release);
+            }
+            Recv(from, Msg::Request) if ctx.has(OrderBug::IgnoresHolder) && from == self.holder => {
             }
             Recv(from, Msg::Request) => {
                 self.queue.first().inspect(|_| ctx.mark(CONTENDS, from));
@@ -139,5 +149,7 @@ pub fn scenarios() -> Vec<Scenario<Raymond>> {
             .about("A node forwards every request, so the token moves where no node needs it."),
         peers::lossy(&tree),
         peers::duplicated(&tree, ONE).about("The token is duplicated."),
+        tree.breaks(OrderBug::IgnoresHolder, GOES_ON)
+            .about("A request overtakes the token, and the node that awaits the token ignores it."),
     ]
 }

@@ -25,6 +25,14 @@ pub enum Bug {
     ForgetsRequests,
 }
 
+/// Mistakes that FIFO links hide.
+#[derive(Debug, PartialEq)]
+#[non_exhaustive]
+pub enum OrderBug {
+    /// A node records the sequence number that it received last, and not the highest.
+    LastNumber,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Token {
     /// `LN`: for each node, the sequence number of its last request that was served.
@@ -77,6 +85,9 @@ impl Protocol for SuzukiKasami {
             }
             Recv(from, Msg::Request(number)) => {
                 self.heard[from.index()] = number.max(self.heard[from.index()]);
+                if ctx.has(OrderBug::LastNumber) {
+                    self.heard[from.index()] = number;
+                }
                 match &mut self.token {
                     Some(_) if self.is_inside => ctx.mark(CONTENDS, from),
                     Some(token) if ctx.has(Bug::ServesAgain) => token.queue.push(from),
@@ -150,5 +161,8 @@ pub fn scenarios() -> Vec<Scenario<SuzukiKasami>> {
         peers::lossy(&numbered),
         peers::duplicated(&numbered, ONE).about("The token is duplicated."),
         alone,
+        numbered
+            .breaks(OrderBug::LastNumber, GOES_ON)
+            .about("An old request arrives after a new one, whose sequence number it overwrites."),
     ]
 }

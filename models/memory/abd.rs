@@ -155,6 +155,10 @@ impl Protocol for Abd {
                 self.begin(call, Goal::Query { op, highest }, ctx);
             }
             Recv(from, Msg::Query(call)) => ctx.send(from, Msg::Holds(call, self.replica)),
+            Recv(from, Msg::Record(call, stamped)) if ctx.has(recovery::Bug::SaveAfterSend) => {
+                ctx.send(from, Msg::Recorded(call));
+                self.hold(stamped, ctx);
+            }
             Recv(from, Msg::Record(call, stamped)) => {
                 self.hold(stamped, ctx);
                 ctx.send(from, Msg::Recorded(call));
@@ -283,8 +287,7 @@ impl Abd {
         if new > old {
             self.replica = stamped;
             if !ctx.has(Bug::Volatile) {
-                ctx.save(stamped);
-                ctx.sync();
+                recovery::persist(ctx, stamped);
             }
         }
     }
@@ -311,7 +314,7 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
     let paused = lossy
         .variant("paused")
         .about("A coordinator pauses during a phase, and still waits for a majority.")
-        .small(|world| world.partitions(0).pauses(1));
+        .small(|world| world.partitions(0).delay(0..=1).pauses(1).pause(4));
     let lasting =
         worlds::lasting(lossy.variant("lasting"), |reached, all| is_majority(reached.len(), all))
             .about(
@@ -350,6 +353,10 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
             .about("A phase waits for all replicas, so one partitioned node blocks the others."),
         all_faults(&lossy),
         single_replica(),
+        lossy
+            .variant("delayed")
+            .about("Delays vary and a partition drops messages; each phase awaits a majority.")
+            .delay(0..=1),
     ]
 }
 

@@ -317,6 +317,13 @@ fn lossy() -> Scenario<Reliable<EagerRelease>> {
         .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 3 || it.clients <= 2)
 }
 
+fn delayed() -> Scenario<Reliable<EagerRelease>> {
+    lossy()
+        .variant("delayed")
+        .about("Delays vary and a partition drops an update, and the release still waits for it.")
+        .delay(0..=1)
+}
+
 /// Ends a client's workload at a call with an unknown outcome, after which its program might race.
 fn until_unknown(
     workload: impl Fn(&Client<'_, Reliable<EagerRelease>>) -> Option<(NodeId, Op)>,
@@ -453,7 +460,7 @@ pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
     let paused = lossy()
         .variant("paused")
         .about("A node that holds a copy pauses, and the release waits for its acknowledgement.")
-        .small(|world| world.partitions(0).pauses(1))
+        .small(|world| world.partitions(0).delay(0..=1).pauses(1).pause(3))
         .covers([reliable::COMES_TWICE.name]);
     vec![
         munin.clone(),
@@ -499,5 +506,6 @@ pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
             .about("A racing diff overwrites a queued write, so the release sends nothing."),
         all_faults(),
         unlocked_writes(),
+        delayed(),
     ]
 }

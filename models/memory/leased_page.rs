@@ -48,7 +48,7 @@ pub enum Bug {
     ForgetsOwner,
 }
 
-/// Mistakes of the home that can keep a call from returning.
+/// Further mistakes of the home.
 #[derive(Debug, PartialEq)]
 #[non_exhaustive]
 pub enum HomeBug {
@@ -56,6 +56,8 @@ pub enum HomeBug {
     IgnoresCalls,
     /// The home queues only one request, and drops the others.
     QueuesOne,
+    /// The home takes the page back as soon as its own timer says that the lease has ended.
+    NoMargin,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -178,7 +180,8 @@ impl Home {
 
     fn lend(&mut self, to: NodeId, ctx: &mut Context<LeasedPage>) {
         self.owner = Some(to);
-        ctx.arm(Timer::Lease, ctx.config.lease + ctx.config.timeout);
+        let margin = if ctx.has(HomeBug::NoMargin) { 0 } else { ctx.config.timeout };
+        ctx.arm(Timer::Lease, ctx.config.lease + margin);
     }
 
     fn serve(
@@ -192,13 +195,13 @@ impl Home {
             page.apply(&PAGE, call, &op, false);
         }
         let data = *page.state();
-        ctx.save(Some(page));
-        ctx.sync();
-        if lends {
-            self.lend(to, ctx);
-        }
         let ret = if op == Op::Read { Ret::Value(data) } else { Ret::Done };
-        ctx.send(to, Msg::Answer(call, ret, lends.then_some(data)));
+        recovery::persist_then(ctx, Some(page), |ctx| {
+            if lends {
+                self.lend(to, ctx);
+            }
+            ctx.send(to, Msg::Answer(call, ret, lends.then_some(data)));
+        });
     }
 }
 
@@ -271,17 +274,21 @@ fn base() -> Scenario<LeasedPage> {
 }
 
 /// Every client writes and reads, two clients share a processor, and one call goes to the home.
+/// The fifth client reads at the last processor, whose copy may be from before a write.
 fn all_faults() -> Scenario<LeasedPage> {
     base()
         .variant("leased-all-faults")
         .about("All processors write and read under all faults together, with timers that drift.")
-        .small(|world| world.clients(4).calls(1).partitions(0))
+        .small(|world| world.clients(5).calls(1).partitions(0))
         .large(|world| world.nodes(4).clients(4).calls(12).cancels(2).drift(1))
         .workload(|client| {
             let writes = (client.id + client.number).is_multiple_of(3);
             let op = if writes { Op::Write(client.unique()) } else { Op::Read };
-            let is_misdirected = (client.id, client.number) == (3, 0);
-            (if is_misdirected { HOME } else { client.node() }, op)
+            match (client.id, client.number) {
+                (3, 0) => (HOME, op),
+                (4, _) => (NodeId(client.params.nodes as u8 - 1), op),
+                _ => (client.node(), op),
+            }
         })
         .calls_return()
         .covers([GOES_ON.name])
@@ -336,6 +343,28 @@ fn contended() -> Scenario<LeasedPage> {
         .covers([GOES_ON.name])
 }
 
+/// The scenarios in which delays vary or timers drift. Their leases last at least one timeout.
+fn inexact(leased: &Scenario<LeasedPage>) -> Vec<Scenario<LeasedPage>> {
+    let leased = leased.clone().configure(|it, _| it.lease = it.lease.max(it.timeout));
+    let delayed = leased
+        .variant("delayed")
+        .about("Delays vary, and a partitioned owner's lease still expires before the next begins.")
+        .small(|world| world.delay(0..=1).pause(3));
+    let paused = delayed
+        .variant("delayed-paused")
+        .about("Delays vary, and an owner that pauses beyond its lease reads no stale copy.")
+        .small(|world| world.partitions(0).pauses(1));
+    let drift = leased
+        .variant("leased-drift")
+        .about("Timers drift, and the home's margin outlasts the owner's lease.")
+        .small(|world| world.partitions(0).drift(1))
+        .large(|_| Params::default().calls(24).delay(0..=1).drift(4));
+    let no_margin = drift.breaks(HomeBug::NoMargin, "linearizable").about(
+        "The home leaves no margin for drift, so an owner with a slow timer reads old data.",
+    );
+    vec![delayed, paused, drift, no_margin]
+}
+
 /// The scenarios.
 pub fn scenarios() -> Vec<Scenario<LeasedPage>> {
     let leased = base()
@@ -356,7 +385,7 @@ pub fn scenarios() -> Vec<Scenario<LeasedPage>> {
         .about("Under a permanent partition, the nodes that can reach the home make progress.")
         .calls(1)
         .covers([GOES_ON.name]);
-    vec![
+    let mut scenarios = vec![
         leased.clone().gives(&["linearizable"], PAGE, |op, ret| Some((*op, ret.copied()))).costs(
             "Write",
             (2, 2),
@@ -385,5 +414,7 @@ pub fn scenarios() -> Vec<Scenario<LeasedPage>> {
         contended()
             .breaks(HomeBug::QueuesOne, BOUNDED_WAITING)
             .about("The home queues only one request, so two processors can starve a third."),
-    ]
+    ];
+    scenarios.extend(inexact(&leased));
+    scenarios
 }

@@ -138,9 +138,7 @@ impl Protocol for LeasedRelease {
             Recv(from, (call, msg)) if ctx.me == HOME => {
                 let mut home = ctx.disk().clone();
                 let answer = home.answer(from, call, msg, ctx);
-                ctx.save(home);
-                ctx.sync();
-                ctx.send(from, (call, answer));
+                recovery::persist_then(ctx, home, |ctx| ctx.send(from, (call, answer)));
             }
             Fired(_) if ctx.me == HOME => {
                 ctx.mark(TAKES_BACK, ctx.disk().grants);
@@ -319,7 +317,7 @@ fn all_faults() -> Scenario<LeasedRelease> {
     leased()
         .variant("leased-all-faults")
         .about("Whatever fails, a holder sees the last release, and the lock becomes free again.")
-        .small(|world| world.nodes(2).clients(1).calls(3).crashes(1))
+        .crashes(1)
         .large(|world| world.cancels(3).drift(1))
         .property(sees_last_release())
         .in_the_end(FREE, |system| {

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use models_parts::reliable::{self, Reliable, Runs};
-use models_parts::{twin, worlds};
+use models_parts::{recovery, twin, worlds};
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Links};
@@ -202,6 +202,26 @@ fn agree(system: &System<'_, Reliable<Pram>>) -> bool {
     })
 }
 
+/// A crash of each kind, and the mistakes of recovery that they expose.
+fn crashes(lossy: &Scenario<Reliable<Pram>>) -> [Scenario<Reliable<Pram>>; 4] {
+    let crashes = lossy
+        .variant("crashes")
+        .about("A node persists each step before it sends, so no kind of crash loses an update.")
+        .small(|world| world.partitions(0).torn(1).lost_saves(1));
+    [
+        crashes.clone(),
+        crashes
+            .breaks(recovery::Bug::NoSave, AGREE)
+            .about("A node saves nothing, so a crash erases writes that the other nodes have."),
+        crashes
+            .breaks(recovery::Bug::NoSync, AGREE)
+            .about("A node does not sync, so a power loss erases writes that the others have."),
+        crashes
+            .breaks(recovery::Bug::SaveAfterSend, AGREE)
+            .about("A node sends an update, and crashes before it has saved its own copy."),
+    ]
+}
+
 /// All scenarios, including those in which a partition or a pause affects the outcome.
 pub fn all() -> Vec<Scenario<Reliable<Pram>>> {
     let mut all = lossless::<Reliable<Pram>>();
@@ -222,7 +242,7 @@ pub fn all() -> Vec<Scenario<Reliable<Pram>>> {
     let paused = faulty
         .variant("paused")
         .about("A paused node receives a retransmitted update twice, and applies it once.")
-        .small(|world| world.calls(3).crashes(0).pauses(1))
+        .small(|world| world.calls(3).crashes(0).delay(0..=1).pauses(1).pause(4))
         .workload(|client| {
             let writes = client.number % 3 == client.id % 3;
             (client.node(), if writes { Op::Write(0, client.unique()) } else { Op::Read(0) })
@@ -254,6 +274,15 @@ pub fn all() -> Vec<Scenario<Reliable<Pram>>> {
             .about("A sender gives up on the last write of a variable, so a copy stays stale."),
         worlds::without_timeouts(&lossy, |_| true)
             .about("Without faults, every update arrives although nothing is retransmitted."),
+        lossy
+            .variant("delayed")
+            .about("Delays vary and a partition drops updates, while both clients write and read.")
+            .small(|world| world.calls(6).crashes(0).delay(0..=1))
+            .covers([reliable::SENDS_AGAIN.name]),
+        paused
+            .breaks(reliable::ReceiverBug::NoDeduplication, PIPELINED)
+            .about("A node applies the copy of an update, which overwrites its own newer write."),
     ]);
+    all.extend(crashes(&lossy));
     all.into_iter().map(Scenario::deployable).collect()
 }

@@ -57,7 +57,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use models_parts::{settings, switches};
+use models_parts::{recovery, settings, switches};
 use seedbed::Shown;
 use seedbed::prelude::*;
 
@@ -359,8 +359,7 @@ impl Replica {
     }
 
     fn save(&self, ctx: &mut Context<Self>) {
-        ctx.save(self.copy.clone());
-        ctx.sync();
+        recovery::persist(ctx, self.copy.clone());
     }
 
     /// Enters a later epoch. A master is demoted, and its open writes may be lost or not.
@@ -482,13 +481,14 @@ impl Replica {
     fn write(&mut self, call: CallId, value: u16, ctx: &mut Context<Self>) {
         let start = self.copy.log.len();
         self.copy.log.push(value);
-        self.save(ctx);
         self.lead.open.insert(start + 1, call);
-        if let Some(timeout) = ctx.config.timeout {
-            ctx.arm(Timer::Timeout(call), timeout);
-        }
         let append = Msg::Append(self.copy.epoch, start, vec![value], self.committed);
-        ctx.broadcast(ctx.others(), append);
+        recovery::persist_then(ctx, self.copy.clone(), |ctx| {
+            if let Some(timeout) = ctx.config.timeout {
+                ctx.arm(Timer::Timeout(call), timeout);
+            }
+            ctx.broadcast(ctx.others(), append);
+        });
         self.commit(ctx);
     }
 

@@ -159,8 +159,8 @@ pub fn scenarios() -> Vec<AnyScenario> {
         .concat()
 }
 
-/// A lone client, and every fault together, on one server.
-fn more_on_server() -> [Scenario<Node<OneServer<Kv>>>; 3] {
+/// A lone client, crashes, and every fault together, on one server.
+fn more_on_server() -> [Scenario<Node<OneServer<Kv>>>; 4] {
     let base = locks::<OneServer<Kv>>(one_server::Config::new(Kv)).deployable();
     let script = |_| {
         let holds = |holds| Outcome::Ok(AnyValue::new(Ok::<bool, Unanswered>(holds)));
@@ -187,7 +187,11 @@ fn more_on_server() -> [Scenario<Node<OneServer<Kv>>>; 3] {
         .duplicates(1)
         .large(|world| network_faults(rough(world.nodes(4).clients(3).calls(10))))
         .large(|world| world.pauses(2).lost_saves(2).cancels(2));
-    [alone, wrong_name, all_faults]
+    let crashes = all_faults
+        .variant("crashes")
+        .about("The server crashes, even within a step, and still grants the lock only once.")
+        .small(|world| world.calls(1).duplicates(0).crashes(1).torn(1));
+    [alone, wrong_name, all_faults, crashes]
 }
 
 /// The lock over Raft. In the small world, each client's server must become leader in turn.

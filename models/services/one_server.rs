@@ -68,11 +68,10 @@ impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
         let Some(ret) = self.0.apply(&ctx.config.object, id, &op, forgets) else { return };
         if self.0 == before {
             ctx.mark(ANSWERS_AGAIN, Requester(id.process));
-        } else {
+        } else if ctx.has(Bug::Unsynced) {
             ctx.save(Some(self.0.clone()));
-            if !ctx.has(Bug::Unsynced) {
-                ctx.sync();
-            }
+        } else {
+            return recovery::persist_then(ctx, Some(self.0.clone()), |ctx| ctx.reply(id, ret));
         }
         ctx.reply(id, ret);
     }

@@ -323,7 +323,6 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
             .large(|world| world.calls(2)),
         lock("all-faults", (1, 2), 2)
             .about("Readers and writers lose connections and sessions, pause, and are cut off.")
-            .clients(1)
             .rare_timers(1)
             .large(|world| world.clients(5).rare_timers(3).partitions(2))
             .covers([LOSES.name, EXPIRES.name]),

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::Assumption::{NoCancel, NoCrash, NoLoss, NoReordering};
-use seedbed::scenario::CALLS_RETURN;
+use seedbed::scenario::{CALLS_RETURN, Clocks};
 
 use crate::{EXPECTED, FREE, alone, network_faults, wall_clock_faults, without_timers};
 
@@ -70,9 +70,38 @@ pub fn scenarios() -> Vec<Scenario<LeaseLock>> {
  https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html",
                 "A client pauses for longer than its lease.",
             ),
+        believed
+            .variant("thin-margin")
+            .about("The margin is enough for exact timers, but not for their drift.")
+            .with(|config| config.belief = config.lease - 1)
+            .violates(L3),
     ];
     scenarios.extend(progress());
+    scenarios.extend(timed());
     scenarios
+}
+
+/// The scenarios in which a write is late, or gets no response, only because of a fault.
+fn timed() -> [Scenario<LeaseLock>; 3] {
+    let paused = base()
+        .named("lease-lock/paused")
+        .about("Delays are bounded, and the store rejects the write of a holder that has paused.")
+        .small(|world| world.nodes(4).calls(2).clocks(Clocks::Perfect).delay(0..=1))
+        .small(|world| world.pauses(1).pause(4))
+        .large(|world| network_faults(world).nodes(5).clients(3).calls(24).pauses(4).pause(20))
+        .calls_return()
+        .covers([REFUSES]);
+    [
+        paused.clone(),
+        paused
+            .breaks(Bug::Unfenced, L4)
+            .named("lease-lock/unfenced-paused")
+            .about("Without fencing, a pause lets a write land after that of the next holder."),
+        paused
+            .breaks(ProgressBug::NoTimeout, CALLS_RETURN)
+            .about("A write has no timeout, so it never returns if a message is lost.")
+            .small(|world| world.pauses(0).losses(1)),
+    ]
 }
 
 /// The scenarios that show that clients can use the lock.
@@ -179,12 +208,12 @@ fn lone_client() -> Scenario<LeaseLock> {
         .large(|world| world.calls(30))
 }
 
-/// Every fault, with more drift than the margin covers. The small world has one client and a crash.
+/// Every fault, with more drift than the margin covers. The small world has one crash.
 fn all_faults() -> Scenario<LeaseLock> {
     base()
         .named("lease-lock/all-faults")
         .about("Under every fault, writes land in grant order, and the lock becomes free again.")
-        .small(|world| world.clients(1).calls(3).crashes(1))
+        .small(|world| world.nodes(4).calls(2).crashes(1))
         .large(|world| world.nodes(5).clients(3).calls(15).scale(10).drift(2).delay(0..=2))
         .large(|world| network_faults(world).pauses(2).pause(20).cancels(2))
         .large(|world| wall_clock_faults(world).crashes(3).torn(2).lost_saves(2))

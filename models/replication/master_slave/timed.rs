@@ -80,7 +80,23 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
             .about("The master waits for all slaves, so one partitioned slave blocks every call."),
         one_way,
         all_faults,
+        delayed(&lossy),
+        delayed(&paused)
+            .variant("delayed-paused")
+            .about("Delays vary and a master pauses, while one client writes and another reads."),
     ]
+}
+
+/// Two clients and delays that vary. One client begins with a write at the first master, and the
+/// other with a read at its successor.
+fn delayed(base: &Scenario<Reliable<MasterSlave>>) -> Scenario<Reliable<MasterSlave>> {
+    base.variant("delayed")
+        .about("Delays vary and a master is cut off, while one client writes and another reads.")
+        .small(|world| world.clients(2).calls(1).delay(0..=1))
+        .workload(|client| {
+            let writes = (client.id + client.number / 2).is_multiple_of(2);
+            (client.next_node(), if writes { Op::Write(client.unique() as u16) } else { Op::Read })
+        })
 }
 
 /// Every fault together. In the small world a node crashes, and only a restored timer of the

@@ -11,6 +11,7 @@ use seedbed::run::CheckReport;
 use seedbed::scenario::{AnyScenario, named};
 
 use crate::common::{assert_current, read, updates};
+use crate::five_models::{self, Proof};
 use crate::recorded::Recorded;
 use crate::tables::{cells, rows};
 
@@ -28,6 +29,17 @@ protocol with one of these guarantees. The nightly tests run all of these search
 with the exact search.
 
 | guarantee | property | correct scenario | verdict | broken variant | verdict |
+|---|---|---|---|---|---|
+";
+
+const DELAYS_HEAD: &str = "
+## The five models with pauses and varying delays
+
+Each of these proofs has at least two clients, a write, a read, a pause, and delays that vary.
+stateright also finds the violation when the same scenario is given a bug. The nightly tests run
+these searches.
+
+| model | property | correct scenario | verdict | with the bug of | verdict |
 |---|---|---|---|---|---|
 ";
 
@@ -181,5 +193,28 @@ fn assert_report_is_current(states_max: usize) {
             "| {guarantee} | {property} | `{title}` | {proof} | `{name}` | {violation} |\n"
         );
     }
-    assert_current(FILE, &text);
+    assert_current(FILE, &(text + &with_varying_delays(&report, states_max)));
+}
+
+/// The second table. A row whose proof has more than `states_max` states stays as it is recorded.
+fn with_varying_delays(report: &str, states_max: usize) -> String {
+    let (catalogue, mut text) = (scenarios(), DELAYS_HEAD.to_owned());
+    let find = |name| named(&catalogue, name).expect("it is listed");
+    for model in five_models::MODELS {
+        let Proof { correct, broken } = model.pause;
+        let begin = format!("| {} | {} | `{correct}` |", model.name, model.property);
+        let is_large = |row: &&str| {
+            recorded_proof(row, correct).is_some_and(|(_, states)| states > states_max)
+        };
+        if let Some(row) = report.lines().rfind(|row| row.starts_with(&begin)).filter(is_large) {
+            text += &format!("{row}\n");
+            continue;
+        }
+        let found = check(&find(correct).with_bugs_of(find(broken)), &[], Search::StaterightBfs);
+        let violated = found.verdict.violation().map(|it| &*it.property);
+        assert_eq!(violated, Some(model.property), "{found}");
+        let (proof, steps) = (proof(find(correct), &[]), counted(found.trace.len() - 1, "step"));
+        text += &format!("{begin} {proof} | `{broken}` | violated in {steps} |\n");
+    }
+    text
 }

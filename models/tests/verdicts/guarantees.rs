@@ -24,7 +24,7 @@ pub const EMPTY: Guarantees =
     Guarantees { version: 1, thorough: false, scenarios: Vec::new(), matrix: Vec::new() };
 
 /// A scenario's lines in a report.
-fn entry<'a>(report: &str, name: &'a str) -> Entry<'a> {
+pub fn entry<'a>(report: &str, name: &'a str) -> Entry<'a> {
     let (row, note) = (format!("| `{name}`"), format!("- `{name}`"));
     let mut entry = Entry::default();
     entry.scenario = name;
@@ -53,13 +53,28 @@ fn signs_after<'a>(report: &'a str, label: &str) -> Vec<(Fault, &'a str)> {
     Fault::ALL.into_iter().zip(row.into_iter().flat_map(cells).skip(1)).collect()
 }
 
-fn is_pass(sign: &str) -> bool {
+/// Whether a sign says that every interleaving holds.
+pub fn is_proof(sign: &str) -> bool {
+    sign.starts_with(['●', '◎'])
+}
+
+/// Whether a sign stands for a violation that needs the fault of its column.
+pub fn needs_its_fault(sign: &str) -> bool {
+    sign.strip_prefix('✗').is_some_and(|steps| !steps.is_empty())
+}
+
+pub fn is_pass(sign: &str) -> bool {
     sign.starts_with(['●', '◎', '○'])
 }
 
 /// A scenario's row of the matrix.
 pub fn signs<'a>(report: &'a str, name: &str) -> Vec<(Fault, &'a str)> {
     signs_after(report, &format!("`{name}`"))
+}
+
+/// The row of the matrix in which a scenario also has a named fault.
+pub fn signs_with<'a>(report: &'a str, name: &str, fault: NamedFault) -> Vec<(Fault, &'a str)> {
+    signs_after(report, &format!("`{name}` + {}", fault.name))
 }
 
 /// The kinds of fault under which a scenario violates nothing.
@@ -70,7 +85,7 @@ pub fn survived(report: &str, name: &str) -> Vec<Fault> {
 
 /// Whether a scenario violates nothing under a named fault, alone or with any one other fault.
 pub fn survives_named(report: &str, name: &str, fault: NamedFault) -> bool {
-    let signs = signs_after(report, &format!("`{name}` + {}", fault.name));
+    let signs = signs_with(report, name, fault);
     signs.iter().any(|(_, sign)| is_pass(sign))
         && !signs.iter().any(|(_, sign)| sign.starts_with(['✗', '?']))
 }

@@ -10,13 +10,17 @@ mod claimed_faults;
 mod claims;
 #[path = "../common.rs"]
 mod common;
+mod evidence;
+mod five_models;
 mod guarantees;
 mod known_bugs;
 mod large;
 mod matrix_picture;
+mod own_bugs;
 mod protocols;
 mod recorded;
 mod reduction;
+mod rows;
 mod seeds;
 mod single_faults;
 mod slow;
@@ -121,6 +125,8 @@ fn reports() -> Vec<Trial> {
             .with_ignored_flag(true),
         trial("nightly claimed faults in small worlds", claimed_faults::none_breaks_a_small_world)
             .with_ignored_flag(true),
+        trial("nightly evidence", evidence::report::all_evidence_is_found_again)
+            .with_ignored_flag(true),
         trial("reduction", reduction::the_report_is_current),
         trial("stateright", by_stateright::the_report_is_current),
         trial("models", protocols::most_memories_give_what_they_claim),
@@ -136,6 +142,13 @@ fn reports() -> Vec<Trial> {
         trial("single faults", single_faults::partitions_and_pauses_break_the_named_variants),
         trial("known bugs", known_bugs::the_list_is_current),
         trial("tests of known bugs", known_bugs::their_tests_exist),
+        trial("evidence", evidence::report::the_report_is_current),
+        trial("challenges", evidence::report::small_proofs_catch_their_bugs),
+        trial("five models", five_models::the_proofs_have_two_clients_and_varying_delays),
+        trial("bugs of five models", five_models::each_proof_catches_a_bug_that_needs_its_fault),
+        trial("bugs of leases", own_bugs::leases_catch_the_bugs_of_pauses_and_crashes),
+        trial("clients of locks", own_bugs::no_lock_is_proved_with_one_client),
+        trial("contention", own_bugs::the_clients_of_each_lock_contend),
         trial("protocols", protocols::the_tables_are_current),
         trial("named faults of protocols", protocols::named_faults_are_listed_if_survived),
         trial("summaries of protocols", protocols::the_summaries_are_current),

@@ -1,19 +1,17 @@
 //! The tables of protocols in `models/README.md`, and the sentences of `seedbed list`.
 
-use std::cmp::Reverse;
 use std::path::Path;
 
-use models::overview::consistency_models;
-use models::{families, scenarios};
+use models::scenarios;
 use seedbed::judge::plural::counted;
-use seedbed::report::document::Section;
-use seedbed::report::fault_matrix::Fault;
-use seedbed::report::known_bugs::correct_version;
-use seedbed::scenario::{AnyScenario, named};
+use seedbed::scenario::named;
 
 use crate::common::{assert_current, assert_part_current, read, root, updates};
-use crate::guarantees::{self, survived, survives_named};
-use crate::recorded::{Found, Recorded};
+use crate::evidence::claim::{Claim, ClaimedFault, Method};
+use crate::evidence::report::{self, recorded_claims};
+use crate::guarantees;
+use crate::recorded::Recorded;
+use crate::rows::{self, Row};
 use crate::tables::written;
 
 const HEAD: &str = "| protocol | what it is | source | guarantees | one bug | survives |\n\
@@ -42,18 +40,36 @@ fn source(file: &Path) -> Option<String> {
     Some(header(file).split_once("<cite>")?.1.split_once("</cite>")?.0.to_owned())
 }
 
-/// The column "survives" of a scenario.
-fn survives(report: &str, scenario: &AnyScenario) -> String {
-    let name = &scenario.name;
-    let kinds = survived(report, name).into_iter().filter(|fault| *fault != Fault::None);
-    let named = scenario.named_faults().into_iter().filter(|it| survives_named(report, name, *it));
-    let faults = Vec::from_iter(kinds.map(Fault::name).chain(named.map(|it| it.description)));
-    faults.join(", ").replace("split, isolate, one-way, bridge, ring", "partitions")
+fn listed(faults: &[ClaimedFault]) -> String {
+    let names = Vec::from_iter(faults.iter().map(|fault| fault.name()));
+    names.join(", ").replace("split, isolate, one-way, bridge, ring", "partitions")
+}
+
+/// The column "survives": the faults, grouped by their evidence, the strongest first.
+fn survives(claims: &[Claim]) -> String {
+    let evidence =
+        |it: &Claim| (it.challenge.is_none(), it.method == Method::Sampled, it.scenario.clone());
+    let mut claims = Vec::from_iter(claims);
+    claims.sort_by_key(|claim| evidence(claim));
+    let groups = claims.chunk_by(|one, next| evidence(one) == evidence(next)).map(|group| {
+        let (is_unchallenged, is_sampled, scenario) = evidence(group[0]);
+        let method = if is_sampled { "sampled" } else { "proved" };
+        let faults = listed(&Vec::from_iter(group.iter().map(|claim| claim.fault)));
+        if is_unchallenged {
+            format!("{method} in `{scenario}`, *not challenged*: {faults}")
+        } else {
+            format!("**{method}** in `{scenario}`: {faults}")
+        }
+    });
+    Vec::from_iter(groups).join("<br>")
 }
 
 pub fn named_faults_are_listed_if_survived(_: &[Recorded]) {
     let (catalogue, report) = (scenarios(), read(guarantees::FILE));
-    let column = |name| survives(&report, named(&catalogue, name).expect("it is listed"));
+    let column = |name| {
+        let scenario = named(&catalogue, name).expect("it is listed");
+        listed(&ClaimedFault::survived_by(scenario, &report))
+    };
     assert_eq!(column("wal/correct"), "crash, torn step, lost saves, a failed fsync, a full disk");
     for name in ["pipeline/correct", "kafka/last-transaction"] {
         assert!(column(name).ends_with(", a broken connection"), "{name}");
@@ -73,44 +89,20 @@ pub fn the_summaries_are_current(all: &[Recorded]) {
 }
 
 pub fn the_tables_are_current(all: &[Recorded]) {
-    let (catalogue, report) = (scenarios(), read(guarantees::FILE));
+    let (matrix, claims) = (read(guarantees::FILE), read(report::FILE));
     let (mut tables, mut heading) = (String::new(), None);
-    let mut protocols = Vec::from_iter(all.chunk_by(|one, next| one.file == next.file));
-    // The sections and their order are those of the guarantee matrix.
-    let (families, mut sections) = (families(), consistency_models());
-    sections.extend(families.iter().map(|(problem, scenarios)| Section::of(problem, scenarios)));
-    let place_of = |variants: &[Recorded]| {
-        let protocol = variants[0].scenario.protocol();
-        let mut places = sections.iter().enumerate().filter_map(|(index, section)| {
-            Some((index, section.protocols.iter().position(|it| *it == protocol)?))
-        });
-        places.next().expect("each protocol has a family")
-    };
-    protocols.sort_by_key(|variants| {
-        let name = &variants[0].scenario.name;
-        (place_of(variants), catalogue.iter().position(|scenario| scenario.name == *name))
-    });
-    for variants in protocols {
+    for row in &rows::all(all, &matrix) {
+        let Row { section, variants, correct, broken, steps, .. } = row;
         let file = variants[0].file.with_extension("rs");
         let path = file.strip_prefix(root().join("models")).expect("it is in there");
-        let (section, _) = place_of(variants);
         if heading.replace(section) != Some(section) {
-            tables += &format!("\n## {}\n\n{HEAD}", sections[section].title);
+            tables += &format!("\n## {section}\n\n{HEAD}");
         }
         let path = path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/");
         let what = summary(&file);
         let source =
             source(&file).unwrap_or_else(|| panic!("{path} does not name its <cite>source</cite>"));
-        let mistakes = variants.iter().filter_map(|it| match &it.found {
-            Found::Violates { steps, .. } => {
-                Some((correct_version(&catalogue, &it.scenario)?, &it.scenario, steps.len()))
-            }
-            Found::Holds { .. } => None,
-        });
-        let first = mistakes.min_by_key(|(it, ..)| Reverse(survived(&report, &it.name).len()));
-        let (correct, broken, steps) =
-            first.unwrap_or_else(|| panic!("{path} has no broken variant"));
-        let steps = counted(steps, "step");
+        let steps = counted(*steps, "step");
         let mistake = format!("`{}`, in {steps}: {}", broken.name, broken.about);
         let (name, holds) = (&correct.name, correct.properties(&correct.small).join("; "));
         let strongest = variants.iter().filter_map(|it| {
@@ -122,7 +114,7 @@ pub fn the_tables_are_current(all: &[Recorded]) {
         });
         let guided = if correct.is_guided() { " (guided)" } else { "" };
         let holds = holds + guided + &String::from_iter(strongest);
-        let faults = survives(&report, correct);
+        let faults = survives(&recorded_claims(&claims, row, &matrix));
         tables += &format!(
             "| [`{name}`]({path}) | {what} | {source} | {holds} | {mistake} | {faults} |\n"
         );
