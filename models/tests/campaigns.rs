@@ -110,7 +110,9 @@ fn a_search_without_time_or_memory_goes_on_by_novelty() {
     assert_prints(folder.path(), &timed, 0, &[said[0], said[2], "a shorter run may exist"]);
     assert_prints(folder.path(), "replay a.json", 0, &["violates"]);
     assert_prints(folder.path(), &format!("{large} --for 20s --engine stateright-bfs"), 0, &said);
-    assert_prints(folder.path(), &format!("{large} --max-bytes 60M"), 0, &said);
+    // The searches get about 30 MB. Before they begin, the process has 30 MB, or 53 under Wine.
+    let memory = if cfg!(windows) { "85M" } else { "60M" };
+    assert_prints(folder.path(), &format!("{large} --max-bytes {memory}"), 0, &said);
     let proved = assert_prints(folder.path(), "check paxos/single-decree --for 1h", 0, &["holds"]);
     assert!(!proved.contains("novelty"), "{proved}");
     let said = ["incomplete", "it needs more than", "found no violation"];
