@@ -87,8 +87,12 @@ fn a_node_reports_assertions_in_json_lines() {
     run("", &fails, 1, r#"at main.go:7, with the details {"count":2}"#);
     let truncates = ": >$ANTITHESIS_SDK_LOCAL_OUTPUT; sleep 0.01";
     run("", &format!("{truncates}; {fails}"), 1, "violates \"it\"");
-    for truncates in [": >", "truncate --size=0 "] {
+    // tar creates its archive with `creat`.
+    for truncates in [": >", "truncate --size=0 ", "tar --create --files-from=/dev/null --file="] {
         run("", &format!("{fails}; {truncates}$ANTITHESIS_SDK_LOCAL_OUTPUT"), 1, "violates \"it\"");
+    }
+    for removes in ["rm -f $ANTITHESIS_SDK_LOCAL_OUTPUT", "mv $ANTITHESIS_SDK_LOCAL_OUTPUT old"] {
+        run("", &format!("{removes}; {fails}"), 1, "violates \"it\"");
     }
     run("", &format!("{fails}; cd /seedbed; : >assertions.jsonl"), 1, "violates \"it\"");
     run("", "echo nonsense >>$ANTITHESIS_SDK_LOCAL_OUTPUT", 3, "can't be read");

@@ -136,13 +136,15 @@ impl Kernel {
                 None => self.translate_by_mounts(call, path)?,
             };
             let Some(real) = real else { continue };
-            self.open_report_file(call, &real);
             if matches!(call.number(), SYS_execve | SYS_execveat) {
                 return self.replace_executable(call, index, &real).map(|()| None);
             }
             let end: &[u8] = if bytes.ends_with(b"/") { b"/\0" } else { b"\0" };
             let address = self.lend(call, slot, &[real.as_os_str().as_bytes(), end].concat());
             call.replace_argument(index, address.of_tracer("translating a path")?);
+            if let Some(action) = self.protect_report_file(call, &real)? {
+                return Ok(Some(action));
+            }
         }
         match call.number() {
             SYS_readlink | SYS_readlinkat => self.read_link(call).map(Some),

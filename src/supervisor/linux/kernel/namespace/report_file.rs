@@ -1,11 +1,13 @@
 //! The file whose lines the host reads while the machine runs.
 //!
 //! Several processes may open that file, and each may truncate it. No line may get lost before the
-//! host has read it, so `open` appends, and `ftruncate` does nothing.
+//! host has read it, so `open` appends, and a call that truncates or unlinks the file does nothing.
+//! Like a mount point, the file can't be renamed or replaced.
 
 use std::path::Path;
 
 use nix::Result;
+use nix::errno::Errno;
 use nix::libc::*;
 
 use crate::linux::kernel::Kernel;
@@ -17,20 +19,34 @@ const BUFFER_MIN: usize = 1000;
 const INSPECTED_MAX: usize = 1 << 16;
 
 impl Kernel {
-    /// Makes `call` append, if it opens the path `real` and that is the report file.
-    pub(super) fn open_report_file(&self, call: &mut Syscall, real: &Path) {
-        let index = match call.number() {
-            SYS_open => Some(1),
-            SYS_openat => Some(2),
-            SYS_creat | SYS_openat2 => None,
-            _ => return,
+    /// Keeps a call on the path `real` from discarding lines, if that is the report file. `None`
+    /// leaves the call to its usual handler.
+    pub(super) fn protect_report_file(
+        &self,
+        call: &mut Syscall,
+        real: &Path,
+    ) -> Result<Option<Action>> {
+        let Some(file) = self.namespace().report_file.as_ref().filter(|it| it.path == real) else {
+            return Ok(None);
         };
-        if let Some(file) = self.namespace().report_file.as_ref().filter(|it| it.path == real) {
-            file.has_been_opened.set(true);
-            if let Some(index) = index {
-                let flags = call.arguments()[index] & !(O_TRUNC as u64) | O_APPEND as u64;
-                call.replace_argument(index, flags);
+        match call.number() {
+            SYS_open | SYS_openat => {
+                file.has_been_opened.set(true);
+                let index = if call.number() == SYS_open { 1 } else { 2 };
+                let flags = call.arguments()[index] & !((O_TRUNC | O_EXCL) as u64);
+                call.replace_argument(index, flags | O_APPEND as u64);
+                Ok(None)
             }
+            SYS_creat => {
+                file.has_been_opened.set(true);
+                let arguments = [call.arguments()[0], (O_WRONLY | O_APPEND) as u64];
+                call.execute(SYS_open, &arguments).map(|result| Some(Action::Executed(result)))
+            }
+            // A program then falls back to `openat`, as it does on Linux before 5.6.
+            SYS_openat2 => Err(Errno::ENOSYS),
+            SYS_rename | SYS_renameat | SYS_renameat2 => Err(Errno::EBUSY),
+            SYS_truncate | SYS_unlink | SYS_unlinkat => Ok(Some(Action::Return(0))),
+            _ => Ok(None),
         }
     }
 
