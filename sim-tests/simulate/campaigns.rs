@@ -19,7 +19,7 @@ const HOUR: Duration = Duration::from_secs(3_600);
 fn busy() -> AnyScenario {
     let [.., (_, params)] = kinds_of_time();
     let large = with_all_faults(params.clone()).calls(8);
-    busy_world(&params, Links::Unordered, false).large(move |_| large.clone()).into()
+    busy_world(&params, Links::Unordered, true).large(move |_| large.clone()).into()
 }
 
 /// Node 0 sends a message, and then plays ping-pong with node 1. The property is violated if that

@@ -160,6 +160,7 @@ impl<P: Protocol> StepBuffer<P> {
             chooser,
             buffer: self,
             reads_clock,
+            reads_stopwatch: false,
             bugs,
             retries: Retries::Exact,
             layers: Layers::NONE,
@@ -241,6 +242,7 @@ pub struct Context<'a, P: Protocol> {
     buffer: &'a mut StepBuffer<P>,
     /// An atomic and not a `Cell`, because a context is `Sync` and `RefUnwindSafe`.
     reads_clock: AtomicBool,
+    reads_stopwatch: bool,
     #[doc(hidden)]
     pub bugs: &'a Bugs,
     #[doc(hidden)]
@@ -420,11 +422,13 @@ impl<P: Protocol> Context<'_, P> {
     ///
     /// If several values are possible, for example because timers drift, the result is a
     /// nondeterministic choice among them, as with [`choose`](Self::choose). The scenario must
-    /// enable this method with `Scenario::stopwatches`; otherwise the result is always `None`.
+    /// enable this method with `Scenario::stopwatches`. Otherwise the result is always `None`, and
+    /// a pass is vacuous.
     ///
     /// The method reads the timers as they were when the step began.
     #[doc(alias = "remaining time")]
     pub fn left(&mut self, timer: &P::Timer) -> Option<u32> {
+        self.reads_stopwatch = true;
         let reading = self.buffer.timers.iter().find(|(armed, _)| armed == timer)?.1;
         let of = reading.hi - reading.lo + 1;
         let taken = match reading.shown {
@@ -458,6 +462,12 @@ impl<P: Protocol> Context<'_, P> {
     #[doc(hidden)]
     pub fn reads_clock(&self) -> bool {
         self.reads_clock.load(Relaxed)
+    }
+
+    /// Whether the step has called [`left`](Self::left).
+    #[doc(hidden)]
+    pub fn reads_stopwatch(&self) -> bool {
+        self.reads_stopwatch
     }
 
     /// Appends an effect to the step. Use it to forward the effects of an embedded protocol: see
@@ -495,6 +505,7 @@ impl<P: Protocol> Context<'_, P> {
         ctx.retries = self.retries;
         let result = step(&mut ctx);
         *self.reads_clock.get_mut() |= ctx.reads_clock();
+        self.reads_stopwatch |= ctx.reads_stopwatch;
         (result, inner.effects)
     }
 }

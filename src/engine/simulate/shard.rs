@@ -20,7 +20,7 @@ use super::{Run, SimulateOptions, Simulation, seeds};
 /// of an unchanged scenario gets another run, or a search another result. Shards of other revisions
 /// are stale. Shards that record no revision have revision 0.
 #[doc(hidden)]
-pub const RULES_REVISION: u32 = 5;
+pub const RULES_REVISION: u32 = 6;
 
 /// The results of a range of seeds. The fields are those of [`Simulation`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,6 +48,8 @@ pub struct Tally {
     clock_use: u8,
     #[serde(default)]
     depends_on_horizon: bool,
+    #[serde(default)]
+    lacks_stopwatches: bool,
     #[serde(default)]
     spread: Spread,
     seconds: f64,
@@ -92,6 +94,7 @@ impl Tally {
             nondeterministic: found.nondeterministic,
             clock_use: instance.machine.clock_use() as u8,
             depends_on_horizon: instance.machine.depends_on_horizon(),
+            lacks_stopwatches: instance.lacks_stopwatches(),
             spread,
             seconds: begin.elapsed().as_secs_f64(),
         })
@@ -154,6 +157,7 @@ pub fn sum(
         let knows_less = |_: &u64| {
             (instance.machine.clock_use() as u8) < tally.clock_use
                 || tally.depends_on_horizon && !instance.machine.depends_on_horizon()
+                || tally.lacks_stopwatches && !instance.lacks_stopwatches()
         };
         (start..end).take_while(knows_less).for_each(|seed| _ = run_again(seed));
         tally.digests.iter().for_each(|it| totals.digest.write_u64(*it));

@@ -25,7 +25,8 @@ use super::check_report::{Report, agreement_of_check};
 use super::checked_properties::checked_properties;
 use super::vacuity::{
     all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
-    goal_at_the_start, idle_partitions, missing_faults, one_schedule, only_conditional, uncovered,
+    goal_at_the_start, idle_partitions, missing_faults, missing_stopwatches, one_schedule,
+    only_conditional, uncovered,
 };
 use super::{Unsupported, library};
 
@@ -271,6 +272,7 @@ fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str])
     let idle = found.depth == 1 && found.exhausted;
     instance
         .vacuous()
+        .or_else(|| missing_stopwatches(instance))
         .or_else(|| missing.first().map(|mark| uncovered(mark)))
         .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
         .or_else(|| always_skipped(&found.evidence))

@@ -132,9 +132,20 @@ pub(super) fn missing_faults(instance: &Instance, marks: &BTreeSet<&'static str>
     notes
 }
 
-/// Why a pass is vacuous because of clocks: nodes depend on clocks that never advance, or clock
-/// faults are set and no node reads a clock.
+/// The reason for a vacuous pass in which a node has asked for a timer's remaining time in vain.
+pub(super) fn missing_stopwatches(instance: &Instance) -> Option<String> {
+    instance.lacks_stopwatches().then(|| {
+        "a node calls `ctx.left`, which is always `None` unless the scenario has `.stopwatches()`"
+            .to_owned()
+    })
+}
+
+/// Why a pass is vacuous because of clocks: nodes depend on stopwatches that they lack, or on
+/// clocks that never advance, or clock faults are set and no node reads a clock.
 pub(super) fn clocks_in_vain(instance: &Instance) -> Option<String> {
+    if let Some(reason) = missing_stopwatches(instance) {
+        return Some(reason);
+    }
     let Settings { skew, faults, .. } = instance.settings();
     let unread = |name: &str| format!("{name} means nothing: no node reads its clock");
     match instance.machine.clock_use() {
@@ -152,7 +163,7 @@ pub(super) fn clocks_in_vain(instance: &Instance) -> Option<String> {
 /// Applies [`clocks_in_vain`] to a simulated or replayed run, whose clocks never stop in a timed
 /// world.
 pub(super) fn clocks_in_vain_in_runs(instance: &Instance) -> Option<String> {
-    clocks_in_vain(instance).filter(|_| !instance.timed())
+    if instance.timed() { missing_stopwatches(instance) } else { clocks_in_vain(instance) }
 }
 
 /// Names the horizon of a search, if a node or a property would act differently beyond it.

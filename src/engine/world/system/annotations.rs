@@ -6,6 +6,7 @@
 //! instance. So is each whole run without the fault, because fairness never requires one.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use crate::protocol::named_fault::FaultId;
 use crate::world::base::Kind;
@@ -41,6 +42,11 @@ impl Instance {
     /// The faults that never happen in this instance, if it is that of a conditional property.
     pub fn exclusion(&self) -> Option<&Exclusion> {
         self.machine.annotations().exclusion.as_ref()
+    }
+
+    /// Whether a step so far has called `Context::left`, although the scenario has no stopwatches.
+    pub fn lacks_stopwatches(&self) -> bool {
+        self.machine.annotations().lacks_stopwatches.load(Relaxed)
     }
 
     /// The instance of each conditional property, with the faults that it excludes.

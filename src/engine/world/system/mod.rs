@@ -50,6 +50,7 @@ pub use read_set::{Part, Seen};
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use crate::protocol::{CallId, NodeId, Outcome, ProcessId};
 use crate::released::Faults;
@@ -480,4 +481,7 @@ pub struct Annotations {
     pub final_calls_may_fail: bool,
     /// Why the scenario is refused in every world, if it is.
     pub refusal: Option<String>,
+    /// Whether a step has called `Context::left`, although the scenario has no stopwatches. No
+    /// property then says anything about the code that depends on the result.
+    pub lacks_stopwatches: Arc<AtomicBool>,
 }

@@ -1,6 +1,8 @@
 //! One step of a node with the protocol's own values: from ids to values, and back. The model
 //! checker and the simulator share this code.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use seedbed_engine::machines::{Interning, Step, Values, number_sent, sent_index};
 
 use crate::protocol::{Circumstances, Effect, Input, Protocol, StepBuffer};
@@ -56,6 +58,9 @@ impl<P: Protocol> Outbox<P> {
                 }
                 *node = Some(P::boot(ctx));
             }
+        }
+        if ctx.reads_stopwatch() && !scenario.declared.stopwatches {
+            definition.annotations.lacks_stopwatches.store(true, Relaxed);
         }
         ctx.reads_clock()
     }
