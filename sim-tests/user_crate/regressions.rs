@@ -20,6 +20,22 @@ const DOCUMENTED: &str = "\
 //! ```
 ";
 
+/// A test of another protocol, which can't replay the traces of `keeping.rs`.
+const LATER: &str = "\
+use seedbed::prelude::*;
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Echo;
+impl Protocol for Echo {
+    types!();
+    fn boot(_: &mut Context<Self>) -> Self { Echo }
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        if let Call(call, ()) = input { ctx.reply(call, ()) }
+    }
+}
+#[test]
+fn echo() { Scenario::<Echo>::new().workload(|_| (NodeId(0), ())).check().assert_holds(); }
+";
+
 /// The workspace.
 struct User(PathBuf);
 
@@ -43,6 +59,8 @@ impl User {
             ("Cargo.toml", &*(member.replace("NAME", "lock") + "\n[features]\ngated = []\n")),
             ("src/lib.rs", DOCUMENTED),
             ("tests/keeping.rs", tests),
+            // Cargo runs this program after `keeping`. It has the name of the library.
+            ("tests/lock.rs", LATER),
             // `include!` refuses the documentation at the top of a file.
             ("scenarios.rs", tests.trim_start_matches(|it| it != '\n')),
         ];
@@ -141,6 +159,8 @@ fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
     a_trace_of_a_disabled_test_is_named(&user);
     a_trace_is_not_taken_by_another_scenario(&user);
     a_trace_that_may_miss_its_bug_is_named(&user);
+    a_command_ends_the_warning_of_an_omitted_step(&user);
+    a_trace_that_another_program_replays_is_assigned_there(&user);
     a_trace_is_found_in_subfolders_and_in_the_root(&user);
     a_file_that_is_not_read_is_named(&user);
     a_trace_without_a_test_works_or_is_named(&user);
@@ -289,6 +309,32 @@ fn a_trace_that_may_miss_its_bug_is_named(user: &User) {
     taken.passes_with("was kept for `token`, and `baton` has replayed it");
     user.types(&format!("{changed} {}", taken.command("run: "))).passes_with("is now a");
     user.tests(changed, "alone").passes_with("1 passed").lacks("seedbed: ");
+}
+
+fn a_command_ends_the_warning_of_an_omitted_step(user: &User) {
+    let path = user.keeps_only("alone");
+    let append = |step: &str| {
+        edit(&path, |trace| trace["trace"].as_array_mut().expect("a list").push(step.into()));
+    };
+    append("n0's timer Retry fires");
+    let warned = user.tests("FIXED=1", "alone");
+    warned.passes_with("its bug: step 5, `n0's timer Retry fires`, no longer happens");
+    user.types(&format!("FIXED=1 {}", warned.command("run: "))).passes_with("is now a");
+    user.tests("FIXED=1", "alone").passes_with("1 passed").lacks("seedbed: ");
+    user.tests("CALM=1", "alone").fails_with(RETURNS);
+    append("n1 pauses");
+    user.tests("FIXED=1", "alone").passes_with("step 6, `n1 pauses`, no longer happens");
+}
+
+fn a_trace_that_another_program_replays_is_assigned_there(user: &User) {
+    edit(&user.keeps_only("listed"), |trace| trace["test"]["name"] = "former".into());
+    user.tests("FIXED=1", "--test lock -- listed echo").passes_with("1 passed").lacks("seedbed: ");
+    let warned = user.tests("FIXED=1", "--test lock echo");
+    warned.passes_with("the test `echo` did not replay").lacks("to this test");
+    let command = warned.command("the test that has this scenario, run: ");
+    let assigned = user.types(&format!("FIXED=1 {command} --tests -- listed echo"));
+    assigned.passes_with("of `lock/passed` in the test `listed`").lacks("was not assigned");
+    user.tests("FIXED=1", "--test lock echo").passes_with("1 passed").lacks("seedbed: ");
 }
 
 fn a_file_that_is_not_read_is_named(user: &User) {

@@ -12,5 +12,5 @@ pub mod junit;
 pub mod listed_tests;
 pub mod manifest;
 pub mod package;
-mod run_of;
+pub mod run_of;
 pub mod variables;

@@ -14,7 +14,7 @@ pub struct Manifest(String);
 /// One table: its header without the brackets, and its lines.
 #[derive(Clone, Copy)]
 pub struct Table<'a> {
-    header: &'a str,
+    pub header: &'a str,
     body: &'a str,
 }
 

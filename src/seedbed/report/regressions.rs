@@ -11,6 +11,8 @@ mod replay;
 pub(crate) use files::portable;
 pub use files::{FOLDER, file_name, files};
 pub(crate) use files::{contents, free_path, stem_with_digest};
+#[doc(hidden)]
+pub use replay::TestEffect;
 pub(crate) use replay::{Gap, Outcome, replay};
 pub(crate) use seedbed_libtest::package::default_corpus as default_folder;
 

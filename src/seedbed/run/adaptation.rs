@@ -11,6 +11,11 @@ fn protocol_of(name: &str) -> &str {
     name.split(['/', '@']).next().unwrap_or_default()
 }
 
+/// Whether a run shows by itself that the times of its trace may no longer fit.
+fn may_have_other_times(run: &Adapted) -> bool {
+    run.change.is_some() && run.instance.timed()
+}
+
 impl AnyScenario {
     /// Parses the steps of a trace file into actions of this scenario.
     ///
@@ -21,8 +26,17 @@ impl AnyScenario {
         if protocol_of(&file.scenario) != protocol_of(&self.name) && !run.resembles(file) {
             return Err(self.other_protocol(file));
         }
+        let run = if may_have_other_times(&run) { run.retimed(file) } else { run };
         let is_outdated = run.change.as_ref().is_some_and(|change| change.is_all);
         if is_outdated { Err(Unsupported::Outdated) } else { Ok(run) }
+    }
+
+    /// Reads a regression trace, and searches its neighbourhood for its violation. A changed time
+    /// constant may hide that even if every saved step is still enabled.
+    pub(super) fn read_and_search(&self, file: &Trace) -> Result<Adapted, Unsupported> {
+        let run = self.read(file)?;
+        let run = if may_have_other_times(&run) { run } else { run.retimed(file) };
+        Ok(run.searched(file))
     }
 
     /// Refuses a trace whose own scenario is in the catalogue, and belongs to another protocol.

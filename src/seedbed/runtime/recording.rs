@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use crate::protocol::NodeId;
 use crate::trace::replay_recorded;
-use crate::trace::substitute::take_nearest;
+use crate::trace::substitute::{overdue, take_nearest};
 use crate::world::refine::refined_path;
 use crate::world::{
     Budget, Budgets, Draws, Evaluator, Finding, InFlight, Instance, Links, Transition,
@@ -262,14 +262,7 @@ impl Follower {
 
     /// An enabled event that must happen before any more time passes.
     fn first_overdue(&self) -> Option<Transition> {
-        let pending = &self.world.waiting;
-        let messages = pending.flights.iter().filter(|flight| flight.wait.hi == 0);
-        let messages = messages.map(|it| TransitionKind::Deliver(it.from, it.to, it.msg));
-        let timers = pending.timers.iter().filter(|armed| armed.wait.hi == 0);
-        let timers = timers.map(|armed| TransitionKind::Fire(armed.node, armed.timer));
-        let pauses = pending.pauses.iter().filter(|(_, wait)| wait.hi == 0);
-        let pauses = pauses.map(|(node, _)| TransitionKind::Resume(*node));
-        let mut enabled = messages.chain(timers).chain(pauses).flat_map(|it| self.enabled_as(it));
+        let mut enabled = overdue(&self.world).into_iter().flat_map(|it| self.enabled_as(it));
         enabled.find(|action| !action.is_fault())
     }
 

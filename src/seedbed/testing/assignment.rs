@@ -38,13 +38,15 @@ impl TestScenarios<'_> {
             let (name, test) = (scenario.name.clone(), self.owner(scenario));
             let trace =
                 with_current_calls(scenario, Trace { scenario: name, test, ..file.clone() });
-            scenario.reproduce(&trace).is_ok().then_some((trace, fit))
+            Some((with_accepted_omissions(scenario, trace)?, fit))
         };
         match chosen.and_then(renamed) {
             Some((trace, fit)) => {
                 let destination = self.place_for(&source, &trace);
                 test_state::propose(Assignment { fit, source: source.clone(), destination, trace });
             }
+            // The command runs all tests, to find the one that has the trace's own scenario.
+            None if named.is_none() && requested::scenario().as_ref() == Some(&file.scenario) => {}
             None => {
                 let (path, test) = (source.display(), self.test_in_words());
                 let warning = format!(
@@ -76,6 +78,17 @@ fn with_current_calls(scenario: &AnyScenario, mut file: Trace) -> Trace {
         *step.expect("the call is a step of the trace") = call.is;
     }
     file
+}
+
+/// A trace that no longer warns of the steps which the scenario omits today; `None` if too little
+/// is left of it.
+fn with_accepted_omissions(scenario: &AnyScenario, mut file: Trace) -> Option<Trace> {
+    let (again, run) = scenario.reproduce_kept(&file).ok()?;
+    if let Some(owner) = file.test.as_mut().filter(|_| again.is_none()) {
+        owner.omitted = run.omitted;
+        owner.omitted.extend(run.blocked_tick);
+    }
+    Some(file)
 }
 
 pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {

@@ -25,7 +25,7 @@ use crate::trace::{BadTrace, Trace};
 use super::assignment::{is_of_cluster, is_same_file};
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
-use super::{requested, test_state};
+use super::{other_programs, requested, test_state};
 
 /// The most scenarios for which a message has a command.
 const SUGGESTIONS_MAX: usize = 4;
@@ -207,7 +207,12 @@ impl<'a> TestScenarios<'a> {
         let Some(folder) = folder.filter(|_| id.target != package::DOCTEST) else {
             return Relation::Other(None);
         };
-        let is_here = id.package == package.name && id.target == package::target_name();
+        let is_here = id.package == package.name
+            && id.target == package::target_name()
+            && !self
+                .test
+                .as_ref()
+                .is_some_and(|own| sources::are_in_two_programs(&folder, own, id));
         let is_listed = is_here.then(|| listed_tests::contains(package, &id.name)).flatten();
         let declared = match (sources::declaration(&folder, id), is_listed) {
             (None, None | Some(false)) => return Relation::Gone,
@@ -248,7 +253,9 @@ impl<'a> TestScenarios<'a> {
         };
         let test = file.test.as_ref().map_or("", |owner| &owner.id.name);
         let warning = format!("only the test `{test}` replays {}, and {state}", path.display());
-        test_state::warn_unless_replayed(path, warning);
+        if !other_programs::have_replayed(&self.package, path) {
+            test_state::warn_unless_replayed(path, warning);
+        }
         Claim::Unclaimed
     }
 
@@ -273,17 +280,24 @@ impl<'a> TestScenarios<'a> {
         let is_of_root = !path.starts_with(&self.corpus)
             && Manifest::of(self.package.root()).has_table("package")
             && file.test.as_ref().is_none_or(|owner| owner.id.package != self.package.name);
-        if !is_of_root {
-            let warning = format!(
-                "{} did not replay {}, a trace of `{}`; to assign it to this test, or by its name \
-                 to another, run: {}",
-                self.test_in_words(),
-                path.display(),
-                file.scenario,
-                self.assigning(path)
-            );
-            test_state::warn_unless_replayed(path, warning);
+        if is_of_root || other_programs::have_replayed(&self.package, path) {
+            return;
         }
+        let (test, scenario) = (self.test_in_words(), &file.scenario);
+        let mut warning =
+            format!("{test} did not replay {}, a trace of `{scenario}`", path.display());
+        if self.named(file).is_some() || !self.candidates(file).is_empty() {
+            warning += &format!("\n  to assign it to this test, run: {}", self.assigning(path));
+        }
+        if self.named(file).is_none() {
+            warning += &format!(
+                "\n  to assign it to the test that has this scenario, run: SEEDBED_SCENARIO={} \
+                 SEEDBED_KEEP={} cargo test --workspace",
+                quoted(scenario),
+                quoted_path(path)
+            );
+        }
+        test_state::warn_unless_replayed(path, warning);
     }
 }
 

@@ -12,7 +12,10 @@ use crate::trace::adapted::ChangedCall;
 
 use super::report::{Report, Source};
 use super::test_scenarios::{TestScenarios, has_settings_of};
-use super::test_state;
+use super::{other_programs, test_state};
+
+/// The note on a failure whose run is not the saved one.
+const ADAPTED: &str = "this run is near the saved one, and differs from it in some steps";
 
 /// What a kept trace says about its scenario.
 pub(super) enum Evidence {
@@ -52,20 +55,28 @@ pub(super) fn replay(
     let doubt = matches!(replay.outcome, Outcome::Fixed).then(|| {
         let gap = replay.gap.filter(|_| !tested.is_of_other_test(path, file));
         let of_scenario = || change_of_name_and_settings(tested, scenario, (path, file));
-        gap.map(|gap| of_gap(tested, path, &gap)).or_else(of_scenario)
+        gap.map(|gap| of_gap(tested, (path, file), &gap)).or_else(of_scenario)
     });
     let evidence = match replay.outcome {
         Outcome::Fixed => Evidence::AsExpected { is_adapted, violation: None },
         Outcome::StillBroken(run) => {
             Evidence::AsExpected { is_adapted, violation: Some(report(run)) }
         }
-        Outcome::Regression(run) => Evidence::Regression(report(run)),
+        Outcome::Regression(run) => {
+            let note = (run.trace != file.trace).then(|| ADAPTED.to_owned());
+            let mut report = report(run);
+            report.notes.extend(note);
+            Evidence::Regression(report)
+        }
         Outcome::WithoutClocks => {
             let warning = format!("{} was not judged: {WITHOUT_CLOCKS}", path.display());
             test_state::warn_unless_replayed(path, warning);
             return Evidence::Skipped;
         }
     };
+    if !tested.owns(file) {
+        other_programs::note_replayed(&tested.package, path);
+    }
     match doubt.flatten() {
         Some(warning) => test_state::note_doubtful(path, tested.position, warning),
         None => test_state::note_replayed(path, tested.position),
@@ -74,7 +85,7 @@ pub(super) fn replay(
 }
 
 /// The warning for a trace that passes, but that would perhaps pass with its bug, too.
-fn of_gap(tested: &TestScenarios<'_>, path: &Path, gap: &Gap) -> String {
+fn of_gap(tested: &TestScenarios<'_>, (path, file): (&Path, &Trace), gap: &Gap) -> String {
     let (reason, remedy) = match gap {
         Gap::Property(name) => (
             format!("its scenario no longer has the property \"{name}\""),
@@ -87,6 +98,14 @@ fn of_gap(tested: &TestScenarios<'_>, path: &Path, gap: &Gap) -> String {
         Gap::Call(ChangedCall { was, is }) => (
             format!("the workload has changed, and `{was}` is now `{is}`"),
             format!("if it still fails without the fix, run: {}", tested.assigning(path)),
+        ),
+        Gap::EarlyTimer(step) => (
+            format!("a timer that never fires in the trace now expires before step {step}"),
+            format!("if it still fails without the fix, run: {}", tested.assigning(path)),
+        ),
+        Gap::Omitted(step) => (
+            format!("step {step}, `{}`, no longer happens", file.trace[*step]),
+            format!("if the fix has removed that step, run: {}", tested.assigning(path)),
         ),
     };
     format!("{} may no longer detect its bug: {reason}; {remedy}", path.display())

@@ -33,6 +33,7 @@ mod formats;
 mod kept;
 mod list;
 mod options;
+mod other_programs;
 mod report;
 mod requested;
 pub mod script;
@@ -63,8 +64,8 @@ use crate::scenario::{AnyScenario, catalogue};
 pub struct Suite {
     /// The seeds to simulate in each large world. The default is `0..200`.
     pub seeds: Range<u64>,
-    /// The maximum number of states to generate for each small world, including duplicates. The
-    /// default is 2,000,000. With 0, model checking is skipped.
+    /// The maximum number of transitions in the check of each small world, including those that
+    /// lead to a known state. The default is 2,000,000. With 0, model checking is skipped.
     pub states_max: usize,
     /// The folder to which the traces of failures are written. The default is `target/seedbed`.
     pub failures: PathBuf,

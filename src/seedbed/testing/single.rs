@@ -22,14 +22,14 @@ use super::summary::Replayed;
 use super::test_scenarios::TestScenarios;
 use super::{TestCase, engines, test_state};
 
-/// A check that generates more states is incomplete.
+/// A check that takes more transitions is incomplete.
 const STATES_MAX: usize = 50_000_000;
 
 impl<P: Protocol> Scenario<P> {
     /// Model-checks the scenario: explores every interleaving of its small world.
     ///
     /// The scenario's regression traces in `reports/regressions` are replayed first. A search that
-    /// generates more than a million states also tries seeds and the search by novelty, so its
+    /// takes more than a million transitions also tries seeds and the search by novelty, so its
     /// counterexample may not be a shortest one. With more than 50 million, it is incomplete.
     /// [`TestOptions`](super::TestOptions) selects stateright as the checker.
     #[doc(alias("model check", "verify"))]

@@ -25,44 +25,70 @@ pub(super) struct Declaration {
     pub conditions: Vec<String>,
 }
 
+/// The kinds of target that cargo finds by itself, each with its folder.
+const FOLDERS: [(&str, &str); 4] =
+    [("test", "tests"), ("example", "examples"), ("bench", "benches"), ("bin", "src/bin")];
+
+/// A test in the sources.
+#[derive(Clone)]
+struct Found {
+    /// The file at which its program begins.
+    root: PathBuf,
+    declaration: Declaration,
+}
+
 /// The declaration of a test in the package with this folder; `None` if there is no such test.
 pub(super) fn declaration(folder: &Path, test: &TestId) -> Option<Declaration> {
-    static KNOWN: Mutex<BTreeMap<TestId, Option<Declaration>>> = Mutex::new(BTreeMap::new());
+    cached_search(folder, test).map(|found| found.declaration)
+}
+
+/// Whether two tests are known to be in different programs. These may have the same name, like a
+/// library and its integration test.
+pub(super) fn are_in_two_programs(folder: &Path, one: &TestId, other: &TestId) -> bool {
+    let both = cached_search(folder, one).zip(cached_search(folder, other));
+    both.is_some_and(|(one, other)| one.root != other.root)
+}
+
+fn cached_search(folder: &Path, test: &TestId) -> Option<Found> {
+    static KNOWN: Mutex<BTreeMap<TestId, Option<Found>>> = Mutex::new(BTreeMap::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     known.entry(test.clone()).or_insert_with(|| search(folder, test)).clone()
 }
 
-fn search(folder: &Path, test: &TestId) -> Option<Declaration> {
+fn search(folder: &Path, test: &TestId) -> Option<Found> {
     let manifest = Manifest::of(folder);
     let options = CargoOptions::of_this_run(&manifest);
     let has_feature = &|feature: &str| options.enable(&manifest, feature);
     let tables = manifest.tables_of_target(&test.target);
-    let required = tables.iter().flat_map(|table| table.strings("required-features"));
-    let missing = required.filter(|feature| !has_feature(feature));
-    let conditions = Vec::from_iter(missing.map(|feature| format!("feature = \"{feature}\"")));
     let path = Vec::from_iter(test.name.split("::"));
-    roots(folder, &manifest, &test.target).iter().find_map(|root| {
-        let outer = Declaration { is_ignored: false, conditions: conditions.clone() };
+    roots(folder, &manifest, &test.target).into_iter().find_map(|(kind, root)| {
+        let own = tables.iter().filter(|table| table.header == kind);
+        let required = own.flat_map(|table| table.strings("required-features"));
+        let missing = required.filter(|feature| !has_feature(feature));
+        let conditions = Vec::from_iter(missing.map(|feature| format!("feature = \"{feature}\"")));
+        let outer = Declaration { is_ignored: false, conditions };
         let of_modules = root.parent()?;
-        in_file(root, Place { of_modules, of_paths: of_modules, has_feature }, &path, outer)
+        let place = Place { of_modules, of_paths: of_modules, has_feature };
+        Some(Found { declaration: in_file(&root, place, &path, outer)?, root })
     })
 }
 
-/// The files at which the test program with this name may begin.
-fn roots(folder: &Path, manifest: &Manifest, target: &str) -> Vec<PathBuf> {
+/// The files at which a test program with this name may begin, each after its kind of target.
+fn roots<'a>(folder: &Path, manifest: &'a Manifest, target: &str) -> Vec<(&'a str, PathBuf)> {
     let tables = manifest.tables_of_target(target);
-    let mut roots = Vec::from_iter(tables.iter().flat_map(|table| table.strings("path")));
-    if !tables.is_empty() && roots.is_empty()
-        || manifest.package_name().is_some_and(|it| is_named(it, target))
+    let paths =
+        tables.iter().filter_map(|table| Some((table.header, table.strings("path").pop()?)));
+    let mut roots = Vec::from_iter(paths);
+    if roots.len() < tables.len() || manifest.package_name().is_some_and(|it| is_named(it, target))
     {
-        roots.extend(["src/lib.rs", "src/main.rs"]);
+        roots.extend([("lib", "src/lib.rs"), ("bin", "src/main.rs")]);
     }
-    let mut roots = Vec::from_iter(roots.into_iter().map(|file| folder.join(file)));
-    for parent in ["tests", "examples", "benches", "src/bin"] {
+    let mut roots = Vec::from_iter(roots.into_iter().map(|(kind, file)| (kind, folder.join(file))));
+    for (kind, parent) in FOLDERS {
         for entry in std::fs::read_dir(folder.join(parent)).into_iter().flatten().flatten() {
             let path = entry.path();
             if is_named(&path.file_stem().unwrap_or_default().to_string_lossy(), target) {
-                roots.push(if path.is_dir() { path.join("main.rs") } else { path });
+                roots.push((kind, if path.is_dir() { path.join("main.rs") } else { path }));
             }
         }
     }
@@ -253,7 +279,24 @@ mod tests {
         }
         let (target, name) = test.split_once(' ').expect("a program and a path");
         let id = TestId { package: String::new(), target: target.into(), name: name.into() };
-        search(folder.path(), &id)
+        search(folder.path(), &id).map(|found| found.declaration)
+    }
+
+    #[test]
+    fn a_test_needs_only_the_features_of_its_own_program() {
+        let files = [
+            (
+                "Cargo.toml",
+                "[package]\nname = 'token'\n[[bin]]\nname = 'token'\nrequired-features = ['gate']",
+            ),
+            ("src/lib.rs", "#[test] fn of_library() {}"),
+            ("src/main.rs", "#[test] fn of_command() {}"),
+            ("tests/token.rs", "#[test] fn of_test() {}"),
+        ];
+        for (test, conditions) in [("of_library", 0), ("of_command", 1), ("of_test", 0)] {
+            let declared = found(&files, &format!("token {test}")).expect("it is declared");
+            assert_eq!(declared.conditions.len(), conditions, "{test}");
+        }
     }
 
     #[test]

@@ -138,8 +138,14 @@ impl Drop for TestState {
             let (file, scenario) = (destination.display(), &trace.scenario);
             let test = trace.test.as_ref().map(|it| format!(" in the test `{}`", it.id.name));
             let test = test.unwrap_or_default();
+            let omitted = trace.test.iter().flat_map(|owner| &owner.omitted);
+            let omitted = String::from_iter(
+                omitted.map(|step| format!("\n  it may omit step {step}: {}", trace.trace[*step])),
+            );
             lines.push(match trace.write(destination) {
-                Ok(()) => format!("{file} is now a regression trace of `{scenario}`{test}"),
+                Ok(()) => {
+                    format!("{file} is now a regression trace of `{scenario}`{test}{omitted}")
+                }
                 Err(error) => format!("{file} can't be written: {error}"),
             });
         }

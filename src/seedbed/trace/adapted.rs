@@ -1,29 +1,27 @@
 //! A saved trace in a scenario that has changed since: messages, timers and operations have other
-//! names or fields, or no longer occur.
+//! names or fields, or no longer occur, and timers have other lengths.
 //!
-//! A step that is still enabled is taken. Otherwise, the same kind of step at the same nodes is
-//! taken, if its message, timer or operation has the same name or a new one. If there is no such
-//! step, the saved one is left out. Names are enough, because a trace only has to lead to the same
-//! mistake, and a replay judges where it leads.
+//! A trace is adapted in up to three stages. The later ones cost more, and are needed only while
+//! the run lacks the saved violation.
+//!
+//! 1. [`Adapted::read`] takes the counterpart of each step that has one, and leaves out the others.
+//! 2. [`Adapted::retimed`] searches for other times of the steps.
+//! 3. [`Adapted::searched`] model-checks the runs that branch off from the result.
 
 use std::cmp::Ordering;
-use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::sync::Arc;
 
 use crate::world::{
-    CALLS_RETURN, Draws, FINAL_CALLS, Finding, Instance, NO_DEADLOCK, Transition, TransitionKind,
-    WELL_FORMED, Work, World,
+    CALLS_RETURN, FINAL_CALLS, Finding, Instance, NO_DEADLOCK, Transition, WELL_FORMED, Work,
 };
 
+use super::alignment::{self, Alignment};
+use super::counterpart::Counterparts;
 use super::metered::metered;
+use super::neighbourhood::{self, Branch};
 use super::resemblance::{Kept, shared_names_to_half};
-use super::saved::{self, Frame, Name, Outline};
-use super::substitute::{self, detour, similarity};
-use super::{BadTrace, ReplayedRun, Trace, followed, replay_recorded};
-
-/// How many steps the search for detours may take.
-const STEPS_MAX: u64 = 20_000;
+use super::{BadTrace, ReplayedRun, Trace, followed, replay_recorded, retiming, saved};
 
 /// The first step at which a saved trace differs from the run that follows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +75,11 @@ pub(crate) struct Adapted {
     pub(crate) kept: Kept,
     /// The first call that a change of the workload has replaced.
     pub(crate) changed_call: Option<ChangedCall>,
+    /// The indices of the saved calls, timers and faults that do not happen.
+    pub(crate) omitted: Vec<usize>,
+    /// The index of the first saved tick before which a timer expires that the trace lacks.
+    pub(crate) blocked_tick: Option<usize>,
+    counterparts: Counterparts,
 }
 
 impl Adapted {
@@ -87,8 +90,7 @@ impl Adapted {
         if let Ok((start, path)) = followed(&instance, &file.trace) {
             let steps = path.into_iter().filter_map(|(_, action)| action);
             let actions = std::iter::once(start).chain(steps).collect();
-            let (cycle, kept) = (file.cycle, Kept::default());
-            return Adapted { instance, actions, cycle, change: None, kept, changed_call: None };
+            return Adapted::unchanged(instance, actions, file);
         }
         let recorded = file.violation.as_ref();
         // The recorded violation is best, and any other is better than none.
@@ -96,9 +98,120 @@ impl Adapted {
             let found = attempt.replay(recorded).ok()?.violation?;
             Some(recorded.is_some_and(|recorded| recorded.property == found.property))
         };
-        let [direct, around] = [false, true].map(|detours| Attempt::of(&instance, file, detours));
+        let [direct, around] = [false, true].map(|detours| {
+            let (run, counterparts) = alignment::greedy(&instance, &file.trace, detours);
+            let blocked_tick = alignment::first_blocked_tick(&instance, &file.trace, &run);
+            Adapted { blocked_tick, ..Adapted::aligned(&instance, file, &run, counterparts) }
+        });
         let rank = |attempt: &Adapted| (rank(attempt), !attempt.kept.is_little());
         if rank(&direct) >= rank(&around) { direct } else { around }
+    }
+
+    fn unchanged(instance: Arc<Instance>, actions: Vec<Transition>, file: &Trace) -> Adapted {
+        Adapted {
+            instance,
+            actions,
+            cycle: file.cycle,
+            change: None,
+            kept: Kept::default(),
+            changed_call: None,
+            omitted: Vec::new(),
+            blocked_tick: None,
+            counterparts: Counterparts::of(&file.trace),
+        }
+    }
+
+    /// Compares a run with the saved trace that it follows.
+    fn aligned(
+        instance: &Arc<Instance>,
+        file: &Trace,
+        run: &Alignment,
+        counterparts: Counterparts,
+    ) -> Adapted {
+        let actions = run.iter().map(|it| it.action.clone()).collect();
+        let unchanged = Adapted::unchanged(Arc::clone(instance), actions, file);
+        let mut adapted = Adapted { cycle: None, counterparts, ..unchanged };
+        let mut taken = run.iter().enumerate().skip(1).filter(|it| it.1.step.is_some()).peekable();
+        let (mut previous, mut left_out, mut change) = (0, 0, None);
+        for (step, was) in file.trace.iter().enumerate().skip(1) {
+            if file.cycle == Some(step - 1) {
+                adapted.cycle = Some(previous);
+            }
+            let found = taken.next_if(|(_, it)| it.step == Some(step));
+            let (place, action) = found.map(|(place, it)| (place, &it.action)).unzip();
+            let is = action.map(|action| instance.stored_step(action));
+            left_out += usize::from(is.is_none());
+            adapted.kept.count(was, is.is_some());
+            let is_omitted =
+                action.is_none_or(|it| saved::injects_fault(was) && it.faults.is_empty());
+            adapted.omitted.extend((is_omitted && saved::is_stimulus(was)).then_some(step));
+            if let Some(is) = is.clone().filter(|is| adapted.counterparts.is_other_call(was, is)) {
+                adapted.changed_call.get_or_insert(ChangedCall { was: was.clone(), is });
+            }
+            let has_text = is.as_ref() == Some(was)
+                || action.is_some_and(|action| is_former_text(action, was, instance));
+            if !has_text || place != Some(previous + 1) {
+                change.get_or_insert((step, was.clone(), is));
+            }
+            previous = place.unwrap_or(previous);
+        }
+        // Only the start or the end differs, or the trace is empty.
+        let (step, was, is) = change.unwrap_or_else(|| {
+            let first = file.trace.first().cloned().unwrap_or_default();
+            (0, first, Some(instance.stored_step(&run[0].action)))
+        });
+        let is_all = left_out + 1 >= file.trace.len() && file.trace.len() > 1;
+        Adapted { change: Some(Change { step, was, is, left_out, is_all }), ..adapted }
+    }
+
+    /// The saved violation, if this run has none and that may be due to the run's times, its
+    /// omitted steps or its calls.
+    fn missed_violation<'a>(&self, file: &'a Trace) -> Option<&'a str> {
+        let may_differ =
+            self.instance.timed() || !self.omitted.is_empty() || self.changed_call.is_some();
+        let recorded = file.violation.as_ref().filter(|_| may_differ && !file.lacks_clocks())?;
+        let is_missed = self.replay(Some(recorded)).is_ok_and(|run| run.violation.is_none());
+        is_missed.then(|| self.instance.current_property(&recorded.property))
+    }
+
+    /// The property that this run violates.
+    fn violated(&self, file: &Trace) -> Option<String> {
+        Some(self.replay(file.violation.as_ref()).ok()?.violation?.property)
+    }
+
+    /// The run with other times, if it then has the saved violation, or omits fewer steps.
+    pub(crate) fn retimed(self, file: &Trace) -> Adapted {
+        let Some(property) = self.missed_violation(file) else { return self };
+        let runs = retiming::search(&self.instance, &file.trace, &self.counterparts, property);
+        let loss = |it: &Adapted| (it.kept.is_little(), it.omitted.len());
+        let mut best = self;
+        for run in runs {
+            let other = Adapted::aligned(&best.instance, file, &run, best.counterparts.clone());
+            if other.actions == best.actions && loss(&other) >= loss(&best) {
+                continue;
+            }
+            match other.violated(file) {
+                Some(violated) if violated == property => return other,
+                None if loss(&other) < loss(&best) => {
+                    best = Adapted { blocked_tick: best.blocked_tick, ..other };
+                }
+                _ => {}
+            }
+        }
+        best
+    }
+
+    /// A run near this one that has the saved violation, or else this run.
+    pub(crate) fn searched(self, file: &Trace) -> Adapted {
+        let Some(property) = self.missed_violation(file) else { return self };
+        let lacks_fault = self.omitted.iter().any(|step| saved::may_be_fault(&file.trace[*step]));
+        let narrow = neighbourhood::with_faults_of(&self.instance, &self.actions);
+        let world = if lacks_fault { &*self.instance } else { &narrow };
+        let found = neighbourhood::search(world, &self.actions, property);
+        let Some(Branch { actions, cycle }) = found else { return self };
+        let run = replay_recorded(&self.instance, &actions, file.violation.as_ref(), cycle);
+        let is_confirmed = run.is_ok_and(|run| run.violation.is_some());
+        if is_confirmed { Adapted { actions, cycle, ..self } } else { self }
     }
 
     /// Whether the trace that was saved in `file` can be one of this world's protocol, if its name
@@ -143,138 +256,6 @@ pub(crate) fn has_violated_property(instance: &Instance, file: &Trace) -> bool {
     let is_meant = |name: &&str| property == name || *property == format!("{name} can be judged");
     common.contains(&instance.current_property(property))
         || instance.property_names().iter().any(is_meant)
-}
-
-/// One way to follow a saved trace.
-struct Attempt {
-    world: World,
-    /// The steps taken so far.
-    taken: Vec<Transition>,
-    /// The names in the saved trace.
-    names: HashSet<Name>,
-    /// What has become of names: those that are still in use are their own successors.
-    now: HashMap<Name, Name>,
-    /// How many more steps detours may take; without detours, 0.
-    steps_left: u64,
-}
-
-impl Attempt {
-    /// Follows a trace to its end. With `detours`, other messages may arrive first if a step needs
-    /// that, and no name may be a new one.
-    fn of(instance: &Arc<Instance>, file: &Trace, detours: bool) -> Adapted {
-        let first = file.trace.first().map_or("", String::as_str);
-        let lenient = || substitute::start(instance, &saved::choices(first));
-        let (world, begun) = saved::start(instance, first).unwrap_or_else(lenient);
-        let mut attempt = Attempt {
-            world,
-            taken: vec![begun],
-            names: file.trace.iter().filter_map(|words| Outline::parse(words)?.name).collect(),
-            now: HashMap::new(),
-            steps_left: if detours { STEPS_MAX } else { 0 },
-        };
-        let (mut cycle, mut left_out, mut change) = (None, 0, None);
-        let (mut kept, mut changed_call) = (Kept::default(), None);
-        for (step, was) in file.trace.iter().enumerate().skip(1) {
-            if file.cycle == Some(step - 1) {
-                cycle = Some(attempt.taken.len() - 1);
-            }
-            let taken = attempt.taken.len();
-            let is = attempt.follow(was);
-            left_out += usize::from(is.is_none());
-            kept.count(was, is.is_some());
-            changed_call = changed_call.or_else(|| attempt.changed_call(was, is.as_ref()?));
-            let is_same = match &attempt.taken[taken..] {
-                [step] => is.as_ref() == Some(was) || is_former_text(step, was, instance),
-                _ => false,
-            };
-            if !is_same && change.is_none() {
-                change = Some((step, was.clone(), is));
-            }
-        }
-        // The start is all that differs, or the trace is empty.
-        let (step, was, is) = change.unwrap_or_else(|| {
-            (0, first.to_owned(), Some(instance.stored_step(&attempt.taken[0])))
-        });
-        let is_all = left_out + 1 >= file.trace.len() && file.trace.len() > 1;
-        let change = Some(Change { step, was, is, left_out, is_all });
-        let (instance, actions) = (Arc::clone(instance), attempt.taken);
-        Adapted { instance, actions, cycle, change, kept, changed_call }
-    }
-
-    /// The two steps, if they are different calls. An operation with a new name was only renamed.
-    fn changed_call(&self, was: &str, is: &str) -> Option<ChangedCall> {
-        let [old, new] = [was, is].map(|step| Outline::parse(step)?.name);
-        let is_other_operation = old != new && new.is_some_and(|it| self.names.contains(&it));
-        let is_changed = saved::callee(was)? != saved::callee(is)? || is_other_operation;
-        is_changed.then(|| ChangedCall { was: was.to_owned(), is: is.to_owned() })
-    }
-
-    /// Takes the step that a saved one has become, and returns it in words.
-    fn follow(&mut self, was: &str) -> Option<String> {
-        let actions = match self.nearest(&self.world, was) {
-            Some(action) => vec![action],
-            None if self.steps_left > 0 => {
-                let mut steps_left = self.steps_left;
-                let path = detour(&self.world, |world| self.nearest(world, was), &mut steps_left);
-                self.steps_left = steps_left;
-                path
-            }
-            None => Vec::new(),
-        };
-        for action in &actions {
-            self.taken.push(action.clone());
-            self.world = self.world.next_state(action).expect("an enabled action can be done");
-        }
-        let (is, instance) = (actions.last()?, &self.world.system.instance);
-        let [old, new] = [Outline::parse(was), Outline::of(is, instance)].map(|step| step?.name);
-        self.now.extend(old.zip(new));
-        Some(instance.stored_step(is))
-    }
-
-    /// The enabled action that a saved step has become.
-    fn nearest(&self, world: &World, was: &str) -> Option<Transition> {
-        if let Some(ticks) = saved::ticks(was) {
-            let ticks = ticks.min(world.ticks_possible());
-            return (ticks > 0).then(|| TransitionKind::Tick(ticks).into());
-        }
-        if let Some(same) = saved::taken(world, was) {
-            return Some(same.action);
-        }
-        // After a crash in a first boot, this may be the only step. Its choices depend on the disk.
-        if let Some(node) = saved::restarted(was) {
-            let restart = TransitionKind::Restart(node).into();
-            let wish = Transition { choices: saved::choices(was), ..restart };
-            return substitute::nearest(world, &wish, world.system.instance.settings().clients);
-        }
-        let (instance, old) = (&world.system.instance, Outline::parse(was)?);
-        let has_frame = |kind: TransitionKind| {
-            Outline::of(&kind.into(), instance).is_some_and(|new| new.frame == old.frame)
-        };
-        let enabled = world.enabled_where(Draws::Near(&saved::choices(was)), has_frame);
-        let alike = enabled.into_iter().filter_map(|action| {
-            let new = Outline::of(&action, instance)?;
-            let rank = (old.name == new.name, similarity(&instance.stored_step(&action), was));
-            self.is_successor(&old, &new).then_some((rank, action))
-        });
-        // The first of several that are equally similar.
-        alike.rev().max_by_key(|(rank, _)| *rank).map(|(_, action)| action)
-    }
-
-    /// Whether a saved step may have become this one.
-    fn is_successor(&self, was: &Outline, is: &Outline) -> bool {
-        if (was.frame, was.is_torn) != (is.frame, is.is_torn) {
-            return false;
-        }
-        match (&was.name, &is.name) {
-            // Which operation a call has is up to the workload.
-            _ if matches!(was.frame, Frame::Call(_)) => true,
-            (Some(old), Some(new)) if old != new => match self.now.get(old) {
-                Some(known) => known == new,
-                None => self.steps_left == 0 && !self.names.contains(new),
-            },
-            (old, new) => old == new,
-        }
-    }
 }
 
 /// Whether an earlier release has stored a step as this text.

@@ -68,6 +68,10 @@ pub(crate) struct Owner {
     /// The names of the other scenarios of this protocol in the list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub siblings: Vec<String>,
+    /// The indices of the steps that the fix of the trace's bug has made impossible, as the user
+    /// has confirmed. A replay leaves them out without a warning.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub omitted: Vec<usize>,
 }
 
 /// A `#[test]` function.

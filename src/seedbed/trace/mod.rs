@@ -6,8 +6,10 @@
 
 #[doc(hidden)]
 pub mod adapted;
+mod alignment;
 mod broken;
 mod causes;
+mod counterpart;
 #[doc(hidden)]
 pub mod diagram;
 #[doc(hidden)]
@@ -29,11 +31,13 @@ pub mod listing;
 pub mod liveness;
 mod metered;
 mod needless;
+mod neighbourhood;
 #[doc(hidden)]
 pub mod point_of_no_return;
 mod rename;
 mod reseed;
 pub(crate) mod resemblance;
+mod retiming;
 pub(crate) mod saved;
 #[doc(hidden)]
 pub mod shiviz;

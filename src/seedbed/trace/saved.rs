@@ -204,6 +204,32 @@ pub(super) fn restarted(words: &str) -> Option<NodeId> {
     node.parse().ok().map(NodeId).filter(|_| !details.contains(", and crashes after "))
 }
 
+/// The node of a crash between two steps.
+pub(super) fn crashed(words: &str) -> Option<NodeId> {
+    words.strip_prefix('n')?.split_once(" crashes")?.0.parse().ok().map(NodeId)
+}
+
+/// Whether a named fault happens within a step.
+pub(super) fn injects_fault(words: &str) -> bool {
+    words.contains(", injecting ")
+}
+
+/// Whether a step is a fault, contains one, or ends one. A rare timer looks like any other.
+pub(super) fn may_be_fault(words: &str) -> bool {
+    match Outline::parse(words) {
+        Some(Outline { frame: Frame::Lose(..) | Frame::Duplicate(..), .. }) => true,
+        Some(outline) => outline.is_torn || injects_fault(words),
+        None => ticks(words).is_none(),
+    }
+}
+
+/// Whether a step is a call, a timer or a fault. The other steps, deliveries and the passing of
+/// time, are consequences of these.
+pub(super) fn is_stimulus(words: &str) -> bool {
+    may_be_fault(words)
+        || Outline::parse(words).is_some_and(|it| !matches!(it.frame, Frame::Deliver(..)))
+}
+
 /// The node at which a step makes a call.
 pub(super) fn callee(words: &str) -> Option<NodeId> {
     let Frame::Call(_) = Outline::parse(words)?.frame else { return None };
@@ -211,7 +237,7 @@ pub(super) fn callee(words: &str) -> Option<NodeId> {
 }
 
 /// A step without its choices, its injected faults and its crash point.
-fn event(words: &str) -> &str {
+pub(super) fn event(words: &str) -> &str {
     let event = words.rsplit_once(", and crashes after ").map_or(words, |(event, _)| event);
     let event = event.split_once(", injecting ").map_or(event, |(event, _)| event);
     event.rsplit_once(", choosing ").map_or(event, |(event, _)| event)
@@ -230,6 +256,19 @@ pub(super) enum Frame {
     Call(CallId),
 }
 
+impl Frame {
+    /// The frame of an event with a message, a timer or an operation.
+    pub(super) fn of(kind: TransitionKind) -> Option<Frame> {
+        Some(match kind {
+            TransitionKind::Deliver(from, to, _) => Frame::Deliver(from, to),
+            TransitionKind::Lose(from, to, _) => Frame::Lose(from, to),
+            TransitionKind::Duplicate(from, to, _) => Frame::Duplicate(from, to),
+            TransitionKind::Call(call, ..) => Frame::Call(call),
+            _ => Frame::Fire(kind.timer()?.0),
+        })
+    }
+}
+
 /// A step with a message, a timer or an operation, without its contents and choices.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Outline {
@@ -245,18 +284,12 @@ impl Outline {
     pub(super) fn of(action: &Transition, instance: &Instance) -> Option<Outline> {
         use TransitionKind::*;
         let machine = &*instance.machine;
-        let (frame, value) = match action.kind {
-            Deliver(from, to, msg) => (Frame::Deliver(from, to), machine.words(msg)),
-            Lose(from, to, msg) => (Frame::Lose(from, to), machine.words(msg)),
-            Duplicate(from, to, msg) => (Frame::Duplicate(from, to), machine.words(msg)),
-            Fire(node, timer)
-            | FireRare(node, timer)
-            | FireFault(node, timer)
-            | Break(node, timer) => (Frame::Fire(node), machine.words(timer)),
-            Call(call, _, op) => (Frame::Call(call), machine.words(op)),
-            _ => return None,
+        let value = match action.kind {
+            Deliver(.., msg) | Lose(.., msg) | Duplicate(.., msg) => machine.words(msg),
+            Call(.., op) => machine.words(op),
+            kind => machine.words(kind.timer()?.1),
         };
-        Some(Outline::new(frame, &value, action.torn.is_some()))
+        Some(Outline::new(Frame::of(action.kind)?, &value, action.torn.is_some()))
     }
 
     /// The outline of a saved step.

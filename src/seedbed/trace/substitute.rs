@@ -52,7 +52,11 @@ pub(super) fn similarity(one: &str, other: &str) -> usize {
 }
 
 /// The action whose words are the most similar to these; the first, if there are several.
-fn most_similar(instance: &Instance, actions: Vec<Transition>, words: &str) -> Option<Transition> {
+pub(super) fn most_similar(
+    instance: &Instance,
+    actions: Vec<Transition>,
+    words: &str,
+) -> Option<Transition> {
     actions.into_iter().rev().max_by_key(|action| similarity(&instance.stored_step(action), words))
 }
 
@@ -111,6 +115,18 @@ fn substitute(world: &World, wish: &Transition, related: &[Offer]) -> Option<Tra
         }
     }
     None
+}
+
+/// The pending events that have reached their deadlines. No time passes while one is enabled.
+pub(crate) fn overdue(world: &World) -> Vec<TransitionKind> {
+    let pending = &world.waiting;
+    let messages = pending.flights.iter().filter(|flight| flight.wait.hi == 0);
+    let messages = messages.map(|it| TransitionKind::Deliver(it.from, it.to, it.msg));
+    let timers = pending.timers.iter().filter(|armed| armed.wait.hi == 0);
+    let timers = timers.map(|armed| TransitionKind::Fire(armed.node, armed.timer));
+    let pauses = pending.pauses.iter().filter(|(_, wait)| wait.hi == 0);
+    let pauses = pauses.map(|(node, _)| TransitionKind::Resume(*node));
+    messages.chain(timers).chain(pauses).collect()
 }
 
 /// The maximum number of messages in a detour.

@@ -55,6 +55,36 @@ impl World {
         }
     }
 
+    /// The calls that the workload of client `n` can choose, each with its choices. These are the
+    /// first `most` lists of choices, and up to `most` lists for each choice of `near` that differ
+    /// from `near` only there.
+    #[doc(hidden)]
+    pub fn chosen_calls(
+        &self,
+        n: usize,
+        near: &[u32],
+        most: usize,
+    ) -> Vec<(Vec<u32>, TransitionKind)> {
+        if !self.system.workload_chooses(n) {
+            return Vec::new();
+        }
+        let mut all = Vec::new();
+        for (index, arity) in self.draw(n, near.to_vec()).arities.into_iter().enumerate() {
+            for value in (0..arity).take(most) {
+                let mut listed = near.to_vec();
+                listed.resize(near.len().max(index + 1), 0);
+                listed[index] = value;
+                all.push(self.draw(n, listed));
+            }
+        }
+        let after = |last: &Drawn| Some(self.draw(n, next_choices(&last.taken, &last.arities)?));
+        all.extend(std::iter::successors(Some(self.draw(n, Vec::new())), after).take(most));
+        let with_event = |Drawn { taken, call, .. }| {
+            call.map(|(node, op)| (taken, self.call_step(n, node, op).kind))
+        };
+        all.into_iter().filter_map(with_event).collect()
+    }
+
     fn draw(&self, n: usize, listed: Vec<u32>) -> Drawn {
         let (mut chooser, machine) = (Chooser::listed(listed), self.system.instance.machine());
         let chosen = catch(|| self.system.chosen_call(n, machine, &mut chooser));

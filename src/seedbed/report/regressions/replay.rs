@@ -19,6 +19,10 @@ pub(crate) enum Gap {
     /// The scenario no longer has this property, which the trace violates.
     Property(String),
     Call(ChangedCall),
+    /// The call, timer or fault with this index in the trace no longer happens.
+    Omitted(usize),
+    /// A timer that never fires in the trace expires before the tick with this index.
+    EarlyTimer(usize),
 }
 
 pub(crate) enum Outcome {
@@ -60,14 +64,18 @@ pub(crate) fn replay(
     // A test also keeps the failure of a variant that violates another property than its own.
     let is_past_bug = expected.is_none() || file.test.is_some() && recorded.as_deref() != expected;
     if is_past_bug {
-        let (again, run) = scenario.reproduced(file)?;
+        let (again, run) = scenario.reproduce_kept(file)?;
         let outcome = match again.filter(|again| property(&again.violation).as_deref() != expected)
         {
             None => Outcome::Fixed,
             Some(again) => regression(scenario, again),
         };
         let missing = recorded.filter(|_| !scenario.has_violated_property(file));
-        let gap = missing.map(Gap::Property).or(run.changed_call.map(Gap::Call));
+        let accepted = file.test.as_ref().map_or(&[][..], |owner| &owner.omitted);
+        let omitted = run.omitted.iter().find(|step| !accepted.contains(step));
+        let blocked = run.blocked_tick.filter(|step| !accepted.contains(step));
+        let omitted = omitted.map(|step| Gap::Omitted(*step)).or(blocked.map(Gap::EarlyTimer));
+        let gap = missing.map(Gap::Property).or(run.changed_call.map(Gap::Call)).or(omitted);
         return Ok(Replay { outcome, is_adapted: run.change.is_some(), gap });
     }
     let described = scenario.replay_trace(file)?;
@@ -89,6 +97,37 @@ pub(crate) fn replay(
     }
     let outcome = if found.is_some() { Outcome::StillBroken(file.clone()) } else { Outcome::Fixed };
     Ok(Replay { outcome, is_adapted, gap: None })
+}
+
+/// What a regression trace does to the test of a scenario that should hold.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TestEffect {
+    /// The test fails with a violation of this property.
+    Fails(String),
+    /// The test fails, because too little is left of the trace.
+    IsStale,
+    /// The test passes with a warning.
+    Warns,
+    /// The test passes without a warning.
+    Passes,
+}
+
+impl TestEffect {
+    /// Replays a trace as a test does, but prints and writes nothing.
+    pub fn of(scenario: &AnyScenario, file: &Trace) -> TestEffect {
+        match replay(scenario, None, file) {
+            Err(_) => TestEffect::IsStale,
+            Ok(Replay { outcome: Outcome::Regression(run), .. }) => {
+                TestEffect::Fails(run.violation.expect("a regression has a violation").property)
+            }
+            Ok(Replay { outcome: Outcome::WithoutClocks, .. } | Replay { gap: Some(_), .. }) => {
+                TestEffect::Warns
+            }
+            Ok(_) => TestEffect::Passes,
+        }
+    }
 }
 
 /// The outcome of a run in which a scenario that should hold violates a property.
