@@ -16,7 +16,7 @@ use crate::common::temporary;
 pub const FAILING_SEEDS: [(&str, [(Runner, u64); 2]); 5] = [
     ("dsm/relies-on-timer", [(Runner::Fast, 18), (Runner::Madsim, 12)]),
     ("pram/gives-up", [(Runner::Fast, 18), (Runner::Madsim, 22)]),
-    ("eager-release/hasty", [(Runner::Fast, 4), (Runner::Madsim, 105)]),
+    ("eager-release/hasty", [(Runner::Fast, 4), (Runner::Madsim, 10)]),
     ("abd/hasty", [(Runner::Fast, 7), (Runner::Madsim, 0)]),
     ("sentinel/async", [(Runner::Fast, 33), (Runner::Madsim, 19)]),
 ];

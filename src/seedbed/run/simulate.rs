@@ -10,7 +10,7 @@ use crate::simulate::{
 };
 use crate::trace::Trace;
 use crate::world::{
-    BadParam, CALLS_RETURN, Finding, Group, Instance, Settings, System, USUAL_CALL_INTERVAL,
+    BadParam, CALLS_RETURN, Finding, Group, Instance, Settings, USUAL_CALL_INTERVAL,
 };
 
 use super::agreement::Agreement;
@@ -213,9 +213,7 @@ fn hosted_instance(instance: &Arc<Instance>, world: &Instance) -> Arc<Instance> 
 }
 
 /// Refuses what only seedbed's own simulator can do.
-fn check_madsim(instance: &Arc<Instance>) -> Result<(), BadParam> {
-    let system = System::new(Arc::clone(instance), instance.machine());
-    let chooses = (0..system.clients.len()).any(|client| system.workload_chooses(client));
+fn check_madsim(instance: &Instance) -> Result<(), BadParam> {
     // These settings state what the runner does anyway.
     let unusual = instance.settings().with(|it| {
         it.call_interval.take_if(|interval| *interval == USUAL_CALL_INTERVAL);
@@ -227,7 +225,6 @@ fn check_madsim(instance: &Arc<Instance>) -> Result<(), BadParam> {
     let what = match unsupported.into_iter().next() {
         Some(setting) => setting,
         None if instance.has_final_phase() => "a final phase".to_owned(),
-        None if chooses => "a workload that makes choices".to_owned(),
         None => return Ok(()),
     };
     Err(BadParam::Together(format!("the runner `madsim` does not support {what}")))

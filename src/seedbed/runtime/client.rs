@@ -8,10 +8,10 @@ use rand_chacha::ChaCha8Rng;
 use tokio::sync::Notify;
 use tokio::sync::mpsc::{self, UnboundedSender};
 
-use crate::protocol::{CallId, NodeId, Outcome, ProcessId};
+use crate::protocol::{CallId, Chance, Chooser, NodeId, Outcome, ProcessId};
 use crate::world::{Caller, Instance, Op, Ret};
 
-use super::inbox::{Answer, Arrival};
+use super::inbox::{Answer, Arrival, Request};
 use super::names::ProcessNames;
 use super::platform::time::sleep;
 use super::time::{UNIT, between};
@@ -67,11 +67,11 @@ impl ClientPort {
 
     /// Makes a call as soon as the node is up, and waits for its end. If the node crashes before it
     /// accepts the call, the client tries again. If it crashes afterwards, the outcome is unknown.
-    pub(super) async fn call(&self, call: CallId, op: Op) -> Outcome<Ret> {
+    pub(super) async fn call(&self, request: Request) -> Outcome<Ret> {
         loop {
             let inbox = self.opened().await;
             let (answers, mut answer) = mpsc::unbounded_channel();
-            if inbox.send(Arrival::Call(call, op, answers)).is_ok() {
+            if inbox.send(Arrival::Call(request.clone(), answers)).is_ok() {
                 match answer.recv().await {
                     Some(Answer::Ended(outcome)) => return outcome,
                     Some(Answer::Accepted) => {
@@ -98,17 +98,23 @@ impl ClientPort {
 /// Called with the outcome of each call.
 pub(super) type OnOutcome = Arc<dyn Fn(CallId, Outcome<Ret>) + Send + Sync>;
 
-/// Runs one of the scenario's clients. If there are random numbers for it, the client thinks before
-/// each call. Returns `None` when the client is done, or the next node if there is no port to it
-/// here.
+/// The random numbers of a client in a test. A client without them makes its calls at once, and its
+/// workload takes the first value of each choice.
+pub(super) struct Randomness {
+    pub(super) think_times: ChaCha8Rng,
+    pub(super) choices: ChaCha8Rng,
+}
+
+/// Runs one of the scenario's clients. Returns `None` when the client is done, or the next node if
+/// there is no port to it here.
 pub(super) async fn run(
     instance: Arc<Instance>,
     client: u16,
     ports: Vec<Option<Arc<ClientPort>>>,
     on_outcome: OnOutcome,
-    thoughts: Option<ChaCha8Rng>,
+    randomness: Option<Randomness>,
 ) -> Option<NodeId> {
-    let done = run_named(instance, client, ports, on_outcome, (None, thoughts)).await;
+    let done = run_named(instance, client, ports, on_outcome, (None, randomness)).await;
     done.expect("no names are kept")
 }
 
@@ -122,22 +128,27 @@ pub(super) async fn run_named(
     client: u16,
     ports: Vec<Option<Arc<ClientPort>>>,
     on_outcome: OnOutcome,
-    (names, mut thoughts): (Option<Arc<ProcessNames>>, Option<ChaCha8Rng>),
+    (names, randomness): (Option<Arc<ProcessNames>>, Option<Randomness>),
 ) -> io::Result<Option<NodeId>> {
     let clients = u16::try_from(instance.settings().clients).expect("parameters are validated");
     let mut process = names.as_ref().map_or(ProcessId(client), |names| names.first(client));
     let mut last: Option<(Op, Outcome<Ret>)> = None;
+    let (mut think_times, choices) = randomness.map(|it| (it.think_times, it.choices)).unzip();
+    let chooser = choices.map(|rng| Chooser::new(Chance::Drawn(Box::new(rng))));
+    let mut chooser = chooser.unwrap_or_default();
     for number in 0.. {
-        if let Some(rng) = &mut thoughts {
+        if let Some(rng) = &mut think_times {
             sleep(between(rng, Duration::ZERO, UNIT * 4)).await;
         }
-        let Some((node, op)) = next(&instance, client, process, number, last) else { break };
+        let caller = Caller { client, process, number, last };
+        let Some((node, op)) = instance.machine.choose_call(&caller, &mut chooser) else { break };
         let Some(port) = &ports[node.index()] else { return Ok(Some(node)) };
         if let Some(names) = &names {
             names.begin(process).await?;
         }
         let call = CallId { process, number };
-        let outcome = port.call(call, op).await;
+        let drawn = std::mem::take(&mut chooser.choices);
+        let outcome = port.call(Request { call, op, drawn }).await;
         on_outcome(call, outcome);
         if outcome == Outcome::Unknown {
             process.0 += clients;
@@ -145,15 +156,4 @@ pub(super) async fn run_named(
         last = Some((op, outcome));
     }
     Ok(None)
-}
-
-/// A client's next call: the node and the operation.
-pub(super) fn next(
-    instance: &Instance,
-    client: u16,
-    process: ProcessId,
-    number: u16,
-    last: Option<(Op, Outcome<Ret>)>,
-) -> Option<(NodeId, Op)> {
-    instance.machine.next_call(&Caller { client, process, number, last })
 }

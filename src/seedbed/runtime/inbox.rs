@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::protocol::{CallId, NodeId, Outcome};
+use crate::protocol::{CallId, Choice, NodeId, Outcome};
 use crate::world::{Model, Msg, Op, Ret, Timer};
 
 use super::wire::decode_msg;
@@ -25,9 +25,18 @@ pub(super) enum Arrival {
     /// A named fault has become due, so that this fault timer may fire.
     Fault(Timer),
     /// A call, and the channel for its answers.
-    Call(CallId, Op, UnboundedSender<Answer>),
+    Call(Request, UnboundedSender<Answer>),
     /// A client gives up its open call.
     GiveUp(CallId),
+}
+
+/// A client's call.
+#[derive(Clone)]
+pub(super) struct Request {
+    pub(super) call: CallId,
+    pub(super) op: Op,
+    /// The choices that the workload has made for this call.
+    pub(super) drawn: Vec<Choice>,
 }
 
 /// A node's message to a caller.

@@ -31,8 +31,9 @@ use crate::world::{
     Budgets, Instance, Interval, Prospect, Settings, Timer, Transition, TransitionKind, World,
 };
 
-use super::client::{self, ClientPort};
+use super::client::{self, ClientPort, Randomness};
 use super::inbox::Arrival;
+use super::link_faults::{FifoFaults, Rates};
 use super::log::Log;
 use super::network::{self, Network};
 use super::node::{self, NodeContext};
@@ -45,6 +46,8 @@ const SKEWS: u64 = FAULTS + 1;
 const NETWORK: u64 = FAULTS + 2;
 const TIMERS: u64 = FAULTS + 3;
 const CLIENTS: u64 = FAULTS + 4;
+const FIFO_LINKS: u64 = FAULTS << 1;
+const WORKLOADS: u64 = FIFO_LINKS + 1;
 
 /// The number of time units without an action, after the last timer is due, that ends a run.
 const SILENCE: u32 = 100_000;
@@ -144,6 +147,7 @@ struct Cluster {
     seed: u64,
     handle: Handle,
     network: Arc<Network>,
+    fifo_faults: Option<Arc<FifoFaults>>,
     router: NodeHandle,
     born: Instant,
     skews: Vec<u32>,
@@ -182,11 +186,13 @@ impl Cluster {
         let plan = plan.with_named_faults(&mut rng, &instance);
         log.plan_releases(plan.releases.clone());
         let router = handle.create_node().name("network").ip(network::ADDRESS).build();
-        let rates = (plan.losses_in_1000, plan.duplicates_in_1000);
+        let Plan { losses_in_1000, duplicates_in_1000, .. } = plan;
+        let rates = Rates { losses_in_1000, duplicates_in_1000 };
         let (world, shared) = (Arc::clone(&instance), Arc::clone(&log));
         let network = router.spawn(Network::start(world, shared, rates, stream(seed, NETWORK)));
         Cluster {
             network: network.await.expect("it is not cancelled").expect("a machine has a network"),
+            fifo_faults: FifoFaults::of(&instance, rates, stream(seed, FIFO_LINKS)),
             router,
             log,
             actions,
@@ -347,6 +353,7 @@ impl Cluster {
         let port = Arc::clone(&self.ports[node.index()]);
         let skew = self.skews.get(node.index()).copied().unwrap_or(0);
         let (seed, born, timers) = (self.seed, self.born, Some(self.timers));
+        let fifo_faults = self.fifo_faults.clone();
         let boot = move || {
             let context = NodeContext {
                 instance: Arc::clone(&instance),
@@ -357,6 +364,7 @@ impl Cluster {
                 born,
                 skew,
                 timers,
+                fifo_faults: fifo_faults.clone(),
                 log: Arc::clone(&log),
                 port: Arc::clone(&port),
                 tell: Arc::new(|_| {}),
@@ -375,8 +383,11 @@ impl Cluster {
         let ports = self.ports.iter().cloned().map(Some).collect::<Vec<_>>();
         let run = |client: u16| {
             let (instance, ports) = (Arc::clone(&self.instance), ports.clone());
-            let thoughts = Some(stream(self.seed, CLIENTS + u64::from(client)));
-            client::run(instance, client, ports, Arc::new(|_, _| {}), thoughts)
+            let randomness = Randomness {
+                think_times: stream(self.seed, CLIENTS + u64::from(client)),
+                choices: stream(self.seed, WORKLOADS + u64::from(client)),
+            };
+            client::run(instance, client, ports, Arc::new(|_, _| {}), Some(randomness))
         };
         (0..clients).map(|client| task::spawn(run(client))).collect()
     }

@@ -21,7 +21,7 @@
 //!
 //! The runtime does not retransmit lost messages. Each message has a sequence number on its link.
 //! If the scenario needs FIFO links, a message that overtakes others waits for them. On madsim,
-//! FIFO links lose no messages, because the simulated network retransmits. On real sockets, `serve`
+//! a partition delays the messages of such a link, and does not drop them. On real sockets, `serve`
 //! refuses FIFO links unless the scenario has connections, which are TCP streams there.
 //!
 //! The runtime assumes that datagrams may be lost, delayed and reordered, but are never duplicated
@@ -67,6 +67,8 @@ mod disk;
 mod files;
 #[cfg_attr(not(madsim), allow(dead_code))]
 mod inbox;
+#[cfg_attr(not(madsim), allow(dead_code))]
+mod link_faults;
 #[cfg_attr(not(madsim), allow(dead_code))]
 mod log;
 // On madsim the world has a single life.

@@ -4,8 +4,8 @@
 //! loses and duplicates messages as the simulator does, within the scenario's bounds and budgets,
 //! and it implements partitions. So the log records either the arrival or the loss of each message.
 //!
-//! FIFO links behave like connections: they retransmit lost messages, so a partition only delays
-//! them. All connections between two nodes share one such link.
+//! A partition only delays the messages of a FIFO link, and their senders inject the losses and
+//! duplicates. All connections between two nodes share one such link.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,10 +18,10 @@ use tokio::sync::Notify;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
 use crate::protocol::NodeId;
-use crate::simulate::faults::chance;
 use crate::simulate::latency::LatencyModel;
-use crate::world::{Budget, InFlight, Instance, LinkTimes, Links, Msg, Partition};
+use crate::world::{InFlight, Instance, LinkTimes, Links, Msg, Partition};
 
+use super::link_faults::Rates;
 use super::log::{Log, Reset};
 use super::platform::task;
 use super::platform::time::{Instant, sleep_until, timeout};
@@ -47,8 +47,7 @@ struct Conditions {
     fifo_links: BTreeMap<(NodeId, NodeId), UnboundedSender<Flight>>,
     latency: LatencyModel,
     rng: ChaCha8Rng,
-    losses_in_1000: u32,
-    duplicates_in_1000: u32,
+    rates: Rates,
     /// All partitions so far.
     partitions: Vec<Partition>,
     /// Whether the last partition has not ended.
@@ -78,7 +77,7 @@ impl Network {
     pub(super) async fn start(
         instance: Arc<Instance>,
         log: Arc<Log>,
-        (losses_in_1000, duplicates_in_1000): (u32, u32),
+        rates: Rates,
         mut rng: ChaCha8Rng,
     ) -> io::Result<Arc<Network>> {
         let mut sockets = Vec::new();
@@ -91,8 +90,7 @@ impl Network {
             fifo_links: BTreeMap::new(),
             latency: LatencyModel::draw(&instance, &mut rng),
             rng,
-            losses_in_1000,
-            duplicates_in_1000,
+            rates,
             partitions: Vec::new(),
             is_cut: false,
             in_flight: 0,
@@ -160,17 +158,7 @@ impl Network {
             self.log.lost(from, to, msg, true);
             return 0;
         }
-        let allows = |fault| self.log.allows(fault, &self.instance.settings().faults);
-        let Conditions { rng, losses_in_1000, duplicates_in_1000, .. } = conditions;
-        if allows(Budget::Duplicates) && chance(rng, *duplicates_in_1000) {
-            self.log.duplicated(from, to, msg);
-            2
-        } else if allows(Budget::Losses) && chance(rng, *losses_in_1000) {
-            self.log.lost(from, to, msg, false);
-            0
-        } else {
-            1
-        }
+        conditions.rates.copies(&self.instance, &self.log, (from, to, msg), &mut conditions.rng)
     }
 
     fn flight(&self, from: NodeId, to: NodeId, number: u64, msg: Msg, bytes: Vec<u8>) -> Flight {
@@ -294,7 +282,7 @@ impl Network {
     pub(super) fn calm(&self) {
         let mut conditions = self.conditions();
         conditions.latency.calm();
-        (conditions.losses_in_1000, conditions.duplicates_in_1000) = (0, 0);
+        conditions.rates = Rates::default();
         if self.instance.delay_bounds().is_none() {
             conditions.calm = Some(Instant::now());
             self.calmed.notify_waiters();

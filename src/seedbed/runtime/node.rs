@@ -13,7 +13,9 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 use tokio::sync::mpsc::{self, UnboundedSender};
 
-use crate::protocol::{CallId, Chance, Chooser, Circumstances, Delay, NodeId, Outcome, Reading};
+use crate::protocol::{
+    CallId, Chance, Choice, Chooser, Circumstances, Delay, NodeId, Outcome, Reading,
+};
 use crate::simulate::faults::fault_points;
 use crate::simulate::timers::TimerModel;
 use crate::world::{
@@ -23,7 +25,8 @@ use crate::world::{
 
 use super::client::ClientPort;
 use super::disk::Disk;
-use super::inbox::{Answer, Arrival, Inbox, Tell};
+use super::inbox::{Answer, Arrival, Inbox, Request, Tell};
+use super::link_faults::FifoFaults;
 use super::log::Log;
 use super::platform::task::{self, JoinHandle, yield_now};
 use super::platform::time::{self, Instant};
@@ -44,6 +47,8 @@ pub(super) struct NodeContext {
     pub(super) skew: u32,
     /// How long timers take in a test; otherwise any time within their bounds.
     pub(super) timers: Option<TimerModel>,
+    /// The losses and duplicates of a test with FIFO links.
+    pub(super) fifo_faults: Option<Arc<FifoFaults>>,
     pub(super) log: Arc<Log>,
     pub(super) port: Arc<ClientPort>,
     pub(super) tell: Tell,
@@ -188,10 +193,11 @@ impl Node {
             }
             #[cfg(not(madsim))]
             Arrival::Packet(from, packet) => self.receive(from, packet).await,
-            Arrival::Call(call, op, answers) => {
+            Arrival::Call(Request { call, op, drawn }, answers) => {
                 let _ = answers.send(Answer::Accepted);
                 self.callers.insert(call, answers);
-                self.step(TransitionKind::Call(call, me, op), Input::Call(call, op)).await
+                self.step_after(&drawn, TransitionKind::Call(call, me, op), Input::Call(call, op))
+                    .await
             }
             Arrival::GiveUp(call) => {
                 if !self.allows(Budget::Cancels) || !self.callers.contains_key(&call) {
@@ -249,10 +255,21 @@ impl Node {
     }
 
     async fn step(&mut self, kind: TransitionKind, input: Input) -> io::Result<()> {
+        self.step_after(&[], kind, input).await
+    }
+
+    /// Takes a step. In the log, the workload's choices `drawn` come before those of the handler.
+    async fn step_after(
+        &mut self,
+        drawn: &[Choice],
+        kind: TransitionKind,
+        input: Input,
+    ) -> io::Result<()> {
         let now = elapsed(&self.context.instance, self.context.born);
         let Node { context, out, timers, .. } = self;
         out.clock = context.log.shown(context.me, now + context.skew);
         out.begin_transition();
+        out.chooser.choices.extend(drawn);
         out.timers.clear();
         if context.instance.stopwatches {
             out.timers.extend(timers.iter().map(|(timer, armed)| (*timer, armed.reading())));
@@ -287,7 +304,8 @@ impl Node {
     /// Performs the effects of a step in order. Before each, other tasks may run, and a kill may
     /// strike.
     async fn perform(&mut self) -> io::Result<()> {
-        for effect in std::mem::take(&mut self.out.effects) {
+        let mut effects = std::mem::take(&mut self.out.effects).into_iter();
+        while let Some(effect) = effects.next() {
             yield_now().await;
             if self.context.log.stops_here(self.context.me) {
                 if cfg!(not(madsim)) {
@@ -299,14 +317,15 @@ impl Node {
                 }
                 pending::<()>().await;
             }
-            self.perform_one(effect).await?;
+            self.perform_one(effect, effects.as_slice()).await?;
             self.context.log.performed(self.context.me);
         }
         self.context.log.finished(self.context.me);
         Ok(())
     }
 
-    async fn perform_one(&mut self, effect: StepEffect) -> io::Result<()> {
+    /// Performs an effect. `later` has the remaining effects of its step.
+    async fn perform_one(&mut self, effect: StepEffect, later: &[StepEffect]) -> io::Result<()> {
         match effect {
             StepEffect::Save(disk) => {
                 self.out.disk = disk;
@@ -331,15 +350,9 @@ impl Node {
             // Nothing arrives without a link. The check of the log reports the ill-formed step.
             StepEffect::Send(to, _) if !self.context.instance.links(self.context.me, to) => {}
             StepEffect::Send(to, msg) => {
-                let me = self.context.me;
-                let number = self.context.log.next_sent(me, to);
-                if to == me {
-                    let _ = self.inbox.send(Arrival::Message(to, number, msg));
-                    self.context.log.arrived(me, me, msg);
-                } else {
-                    self.transport.send(&*self.context.instance.machine, to, number, msg).await;
+                for _ in 0..self.copies(to, msg, later) {
+                    self.send(to, msg).await;
                 }
-                self.context.log.sent(me, to);
             }
             StepEffect::Exit => unreachable!("the node has stopped before its exit"),
             StepEffect::Remark(_) => unreachable!("only an explanation makes remarks"),
@@ -355,6 +368,29 @@ impl Node {
             StepEffect::Item(..) | StepEffect::Mark(_) => {}
         }
         Ok(())
+    }
+
+    /// How many copies of a message are sent: one, unless a test injects a fault into a FIFO link.
+    fn copies(&self, to: NodeId, msg: Msg, later: &[StepEffect]) -> u32 {
+        let NodeContext { instance, log, me, fifo_faults, .. } = &self.context;
+        match fifo_faults {
+            Some(faults) if to != *me && !later.contains(&StepEffect::Send(to, msg)) => {
+                faults.copies(instance, log, (*me, to, msg))
+            }
+            _ => 1,
+        }
+    }
+
+    async fn send(&mut self, to: NodeId, msg: Msg) {
+        let NodeContext { instance, log, me, .. } = &self.context;
+        let number = log.next_sent(*me, to);
+        if to == *me {
+            let _ = self.inbox.send(Arrival::Message(to, number, msg));
+            log.arrived(to, to, msg);
+        } else {
+            self.transport.send(&*instance.machine, to, number, msg).await;
+        }
+        log.sent(*me, to);
     }
 
     /// Ends a call, if it is open.

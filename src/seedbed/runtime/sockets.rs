@@ -8,7 +8,7 @@ use std::sync::Arc;
 use seedbed_support::plural::{counted, counted_as};
 
 use crate::protocol::{Circumstances, NodeId, ProcessId};
-use crate::world::{Instance, Links, Transition, Words};
+use crate::world::{Caller, Instance, Links, Transition, Words};
 
 use super::boots::Boot;
 use super::client::{self, ClientPort};
@@ -85,6 +85,7 @@ pub fn serve(
         born: Instant::now(),
         skew: 0,
         timers: None,
+        fifo_faults: None,
         log: Arc::new(Log::new(instance, Vec::new(), Some(sink))),
         port: Arc::clone(&port),
         tell: Arc::clone(&tell),
@@ -173,7 +174,10 @@ async fn start_clients(
     let ports = NodeId::all(instance.nodes()).map(|node| (node == me).then(|| Arc::clone(port)));
     let ports = ports.collect::<Vec<_>>();
     let clients = u16::try_from(instance.settings().clients).expect("parameters are validated");
-    let first = |client| client::next(instance, client, ProcessId(client), 0, None);
+    let first = |client| {
+        let process = ProcessId(client);
+        instance.machine.next_call(&Caller { client, process, number: 0, last: None })
+    };
     let here = (0..clients).filter(|client| first(*client).is_some_and(|(node, _)| node == me));
     let here: Vec<_> = here.collect();
     if here.is_empty() {

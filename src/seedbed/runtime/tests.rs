@@ -222,6 +222,22 @@ fn every_log_refines_the_model_despite_all_faults() {
     assert!(kept.len() >= 3, "torn after {kept:?} effects only");
 }
 
+#[test]
+fn fifo_links_lose_and_duplicate_messages_as_the_model_does() {
+    let instance = unshared(storm()).fifo().instance();
+    let (mut losses, mut duplicates) = (0, 0);
+    for seed in 0..40 {
+        let run = run_cluster(&instance, seed);
+        assert!(run.finished, "seed {seed}: a lost message has blocked its link");
+        if let Err(refusal) = refined_path(&run.world, &run.log) {
+            panic!("seed {seed}: {refusal}\n{}", text(&run));
+        }
+        losses += run.counters.faults.losses;
+        duplicates += run.counters.faults.duplicates;
+    }
+    assert!(losses > 10 && duplicates > 10, "{losses} losses, and {duplicates} duplicates");
+}
+
 /// Whether a node receives the reply to one of its calls.
 fn is_answer(run: &ClusterRun, action: &Transition) -> bool {
     run.world.stored_step(action).contains(" gets Added(")
@@ -388,7 +404,7 @@ fn time_passes_while_a_client_calls_a_node_that_is_gone() {
         // The node has returned or panicked, and nobody has closed its port.
         port.open(mpsc::unbounded_channel().0);
         let call = CallId { process: crate::protocol::ProcessId(0), number: 0 };
-        let call = port.call(call, world::Op(0));
+        let call = port.call(super::inbox::Request { call, op: world::Op(0), drawn: Vec::new() });
         assert!(timeout(Duration::from_secs(1), call).await.is_err(), "nobody answers");
     });
 }
