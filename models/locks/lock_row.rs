@@ -245,6 +245,10 @@ pub fn scenarios() -> Vec<Scenario<LockRow>> {
         .large(|world| network_faults(world).delay(0..=0).pauses(0))
         .large(|world| world.crashes(4).torn(2).lost_saves(3))
         .calls_return();
+    let lossy = partitioned
+        .variant("lossy")
+        .about("A message is lost, and every call still returns.")
+        .small(|world| world.partitions(0).losses(1));
     let (alone, all_faults) = (lone_client(), all_faults());
     vec![
         database_time.clone(),
@@ -264,10 +268,10 @@ pub fn scenarios() -> Vec<Scenario<LockRow>> {
         partitioned
             .breaks(LeaseBug::FromGrant, NEWEST)
             .about("A partition delays a grant, from whose arrival the client measures its lease."),
-        partitioned
+        lossy.clone(),
+        lossy
             .breaks(ProgressBug::NoTimeout, CALLS_RETURN)
-            .about("An acquire has no timeout, so it never returns if a message is lost.")
-            .small(|world| world.partitions(0).losses(1)),
+            .about("An acquire has no timeout, so it never returns if a message is lost."),
     ]
 }
 

@@ -374,21 +374,25 @@ pub fn scenarios() -> Vec<Scenario<QuorumLock>> {
 }
 
 /// The scenarios with faults of the network.
-fn network() -> [Scenario<QuorumLock>; 3] {
+fn network() -> [Scenario<QuorumLock>; 4] {
     let partitioned = exact()
         .variant("partitioned")
         .about("A partition delays the grants, and the validity time still ends before the leases.")
         .partitions(1)
         .large(|world| network_faults(world).calls(15).delay(1..=1));
+    let duplicated = partitioned
+        .variant("duplicated")
+        .about("A grant is duplicated, and the client counts its server once.")
+        .small(|world| world.partitions(0).duplicates(1));
     [
         partitioned.clone(),
         partitioned
             .breaks(ClientBug::FromGrant, ONE_BELIEVER)
             .about("A client measures its validity time from grants that a partition has delayed."),
-        partitioned
+        duplicated.clone(),
+        duplicated
             .breaks(ClientBug::CountsCopies, ONE_BELIEVER)
-            .about("A client takes one grant and its duplicate for a majority.")
-            .small(|world| world.partitions(0).duplicates(1)),
+            .about("A client takes one grant and its duplicate for a majority."),
     ]
 }
 

@@ -55,7 +55,7 @@ fn refines(resends: Resends, is_prompt: bool, is_interesting: impl Fn(&Walk) -> 
     for instance in models.map(|it| it.instance(&it.small)).chain(random) {
         let space = Space::with(&instance, resends);
         if space.instance.params.prompt == is_prompt {
-            interesting += (0..6).filter(|_| is_interesting(&walk(&space, &mut dice))).count();
+            interesting += (0..12).filter(|_| is_interesting(&walk(&space, &mut dice))).count();
         }
     }
     assert!(interesting >= 5, "only {interesting} walks show it");

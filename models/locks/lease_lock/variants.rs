@@ -82,25 +82,29 @@ pub fn scenarios() -> Vec<Scenario<LeaseLock>> {
 }
 
 /// The scenarios in which a write is late, or gets no response, only because of a fault.
-fn timed() -> [Scenario<LeaseLock>; 3] {
+fn timed() -> [Scenario<LeaseLock>; 4] {
     let paused = base()
         .named("lease-lock/paused")
         .about("Delays are bounded, and the store rejects the write of a holder that has paused.")
         .small(|world| world.nodes(4).calls(2).clocks(Clocks::Perfect).delay(0..=1))
         .small(|world| world.pauses(1).pause(4))
-        .large(|world| network_faults(world).nodes(5).clients(3).calls(24).pauses(4).pause(20))
-        .calls_return()
-        .covers([REFUSES]);
+        .large(|world| network_faults(world).nodes(5).clients(3).calls(24).pauses(30).pause(20))
+        .calls_return();
+    let lossy = paused
+        .variant("lossy")
+        .about("A message is lost, and every call still returns.")
+        .small(|world| world.pauses(0).losses(1));
+    let paused = paused.covers([REFUSES]);
     [
         paused.clone(),
         paused
             .breaks(Bug::Unfenced, L4)
             .named("lease-lock/unfenced-paused")
             .about("Without fencing, a pause lets a write land after that of the next holder."),
-        paused
+        lossy.clone(),
+        lossy
             .breaks(ProgressBug::NoTimeout, CALLS_RETURN)
-            .about("A write has no timeout, so it never returns if a message is lost.")
-            .small(|world| world.pauses(0).losses(1)),
+            .about("A write has no timeout, so it never returns if a message is lost."),
     ]
 }
 
