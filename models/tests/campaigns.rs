@@ -88,7 +88,7 @@ fn a_trace_keeps_its_schedule() {
     let aimed = "--set faulty_nodes=[n1,n2] --set downtime=[1,5]";
     let line =
         format!("simulate abd/volatile {aimed} --seeds 0..2000 --until-failure --save a.json");
-    assert_prints(folder.path(), &line, 0, &[" downtime=[1,5] faulty_nodes=[n1,n2])"]);
+    assert_prints(folder.path(), &line, 0, &[" (faulty_nodes=[n1,n2] downtime=[1,5])"]);
     assert_prints(folder.path(), "shrink a.json --max-steps 20000 --out b.json", 0, &[]);
     let file = TraceFile::read(&folder.path().join("b.json")).expect("it is a trace");
     assert!(file.from.contains("--set faulty_nodes=[n1,n2]"), "{}", file.from);

@@ -85,7 +85,7 @@ fn a_shrunk_run_keeps_the_pause_that_is_the_bug() {
     let run = |line| run(folder.path(), line);
     let (_, found) = run("simulate dsm/relies-on-timer --runner madsim --seed 12 --save d.json");
     assert!(found.contains(" replay dsm/relies-on-timer --runner madsim --seed 12"), "{found}");
-    let (_, seed) = run("replay dsm/relies-on-timer --runner madsim --seed 12");
+    let (_, seed) = run("replay dsm/relies-on-timer --runner madsim --seed 12 --verbose");
     assert_eq!(seed.lines().next(), run("replay d.json").1.lines().next());
     assert!(seed.contains("violates \"linearizable\""), "{seed}");
     assert_eq!(run("shrink d.json --max-steps 50000").0, Some(0));

@@ -35,7 +35,11 @@ fn a_pass_names_its_properties() {
     says("list lease-lock/believed", 0, &[&format!("\n  properties: {names}\n")]);
     says("check lease-lock/believed", 0, &[&format!(")\n  what holds: {names}\n")]);
     assert_eq!(json("check lease-lock/believed")["properties"], *listed);
-    says("simulate lease-lock/believed", 0, &[")\n  what holds in these runs: ", "one believer"]);
+    says(
+        "simulate lease-lock/believed",
+        0,
+        &["expected\n  what holds in these runs: ", "one believer"],
+    );
     says("check pram/mixed --property pram", 0, &["what holds: \"pram\"\n"]);
 }
 
@@ -68,10 +72,10 @@ fn a_weak_model_is_explained_by_the_calls_of_the_steps() {
 
 #[test]
 fn check_lists_results_lost_messages_and_changes_of_disks() {
-    let stale = "p1#1 calls Read at processor 2\n         p1#1 ends: Ok(";
+    let stale = "p1#1 calls Read at processor 2\n        p1#1 ends: Ok(";
     says("check dsm/relies-on-timer", 0, &[stale]);
-    says("check pram/gives-up", 0, &["\n         lost: "]);
-    says("check lease-lock/unfenced", 0, &["\n         server's disk"]);
+    says("check pram/gives-up", 0, &["   lost: "]);
+    says("check lease-lock/unfenced", 0, &["\n        server's disk"]);
 }
 
 #[test]

@@ -208,7 +208,7 @@ fn an_unbounded_counter_is_named() {
 #[test]
 fn a_budget_that_is_too_small_is_named() {
     let instance = toys(quiet(1), starts_to_count, |toy, _, ctx| counts(toy, 1, ctx)).instance();
-    let budgets = [("stopped at 0 states", Some(0), None), ("than 1 bytes", None, Some(1))];
+    let budgets = [("stopped at 0 transitions", Some(0), None), ("than 1 bytes", None, Some(1))];
     for (words, states_max, bytes_max) in budgets {
         let found =
             check(&instance, CheckOptions { states_max, bytes_max, ..CheckOptions::full() });
@@ -240,7 +240,8 @@ fn an_incomplete_search_reports_the_same_on_any_number_of_threads() {
     assert_eq!(reports[0].0, (3_001, 3_001, 2, 0));
     assert!(reports[0].1.contains("drawn"));
     let Verdict::Incomplete { reason } = &reports[0].2 else { panic!("{:?}", reports[0].2) };
-    let said = "the search stopped at 50000 states; states beyond depth 2 are not counted; n0 has \
+    let said = "the search stopped at 50000 transitions; \
+        states beyond depth 2 are not counted; n0 has \
                 the most states, 1001, which differ in log: ";
     assert!(reason.starts_with(said), "{reason}");
     assert!(reports.iter().all(|other| *other == reports[0]), "{reports:#?}");

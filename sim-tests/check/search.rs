@@ -97,7 +97,7 @@ fn endless() -> Scenario<Toy> {
 #[test]
 fn a_search_that_was_cut_short_is_incomplete() {
     let limits = [
-        ("states", CheckOptions { states_max: Some(500), ..CheckOptions::full() }),
+        ("transitions", CheckOptions { states_max: Some(500), ..CheckOptions::full() }),
         ("at depth", CheckOptions { depth_max: Some(50), ..CheckOptions::full() }),
         ("bytes", CheckOptions { bytes_max: Some(1), ..CheckOptions::full() }),
     ];

@@ -125,7 +125,7 @@ fn a_search_by_novelty_starts_again_within_its_memory_budget() {
     let line = "check count --novelty --json --threads 2 --max-states 300000 --max-bytes 20M";
     let (json, _) = limited(4_000_000, &Vec::from_iter(line.split(' ')));
     let report: serde_json::Value = serde_json::from_str(&json).expect("it prints JSON");
-    assert_eq!(report["reason"], "the search stopped at 300000 states", "{json}");
+    assert_eq!(report["reason"], "the search stopped at 300000 transitions", "{json}");
     assert!(report["novelty"]["searches"].as_u64() > Some(2), "{json}");
     assert!(report["peak_bytes"].as_u64().is_some_and(|it| it < 22 << 20), "{json}");
 }

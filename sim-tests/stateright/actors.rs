@@ -354,7 +354,7 @@ fn limits_and_fingerprints_are_never_complete() {
     assert_eq!(short.incomplete.as_deref(), Some("the search stopped at depth 5"));
     assert_eq!(short.holds("linearizable"), None);
     let few = actors.check(CheckOptions { states_max: Some(100), ..default });
-    let stopped = "the search stopped at 100 states";
+    let stopped = "the search stopped at 100 transitions";
     assert!(few.incomplete.is_some_and(|reason| reason.starts_with(stopped)));
     // These budgets are too small for any state.
     for (states_max, bytes_max) in [(Some(0), None), (None, Some(1))] {
@@ -393,7 +393,7 @@ fn a_search_that_stops_within_a_level_counts_the_levels_before() {
     assert_eq!((counts[0].0, counts[0].1, counts[0].2, counts[0].3), (4_001, 4_001, 2, 1));
     let reason = counts[0].4.as_deref().expect("it is cut short");
     let said =
-        "the search stopped at 100000 states; states beyond depth 2 are not counted; actor 0";
+        "the search stopped at 100000 transitions; states beyond depth 2 are not counted; actor 0";
     assert!(reason.starts_with(said), "{reason}");
     assert!(counts.iter().all(|other| *other == counts[0]), "{counts:#?}");
 }

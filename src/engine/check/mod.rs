@@ -135,8 +135,8 @@ pub struct CheckOptions {
     pub search: Search,
     /// The number of threads.
     pub threads: usize,
-    /// The number of generated states after which the search stops. A state counts each time that a
-    /// transition reaches it.
+    /// The number of transitions after which the search stops, including those that lead to a known
+    /// state.
     pub states_max: Option<usize>,
     /// The depth bound: the length of the longest path to explore, in states.
     pub depth_max: Option<usize>,

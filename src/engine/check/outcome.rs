@@ -68,8 +68,8 @@ pub enum Stop {
     /// Memory or time has run out, or Ctrl-C was pressed.
     #[error(transparent)]
     Shortage(#[from] Shortage),
-    /// The search has generated as many states as its options allow.
-    #[error("the search stopped at {}", counted(.0, "state"))]
+    /// The search has taken as many transitions as its options allow.
+    #[error("the search stopped at {}", counted(.0, "transition"))]
     MaxStates(usize),
     /// The search has reached its depth bound.
     #[error("the search stopped at depth {0}")]

@@ -58,7 +58,7 @@ pub struct CrashOptions {
     #[arg(long, value_name = "FOLDER", default_value = FAILURES)]
     out: PathBuf,
     /// The number of checks at a time
-    #[arg(long, value_name = "N", default_value_t = cores(), value_parser = threads)]
+    #[arg(long, short, value_name = "N", default_value_t = cores(), value_parser = threads)]
     jobs: usize,
     /// Prints one JSON object
     ///

@@ -107,7 +107,7 @@ pub struct TestOptions {
     #[arg(long, value_name = "FOLDER", requires = "shard")]
     pub out: Option<PathBuf>,
     /// The number of runs at a time
-    #[arg(long, value_name = "N", default_value_t = cores(), value_parser = threads)]
+    #[arg(long, short, value_name = "N", default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Prints one JSON object
     ///

@@ -61,7 +61,13 @@ pub fn run(name: &str, matches: &ArgMatches) -> Option<Result<u8, String>> {
             return None;
         };
         let path = command.path().display();
-        if matches!(command, Command::Replay(_, _, Debugging { core: Some(_) })) {
+        let wants_core = matches!(command, Command::Replay(_, _, Debugging { core: Some(_) }));
+        if (wants_core || permission.is_given())
+            && let Err(error) = std::fs::metadata(command.path())
+        {
+            return Some(Err(format!("{path}: {error}")));
+        }
+        if wants_core {
             return Some(Err(format!(
                 "`--core` needs the trace of a cluster, and `{path}` is none"
             )));
@@ -82,7 +88,7 @@ fn run_as<T: Kind>(command: &Command, matches: &ArgMatches) -> Option<Result<u8,
         _ => &[],
     };
     if let Some(id) = OF_SCENARIOS.iter().chain(of_steps).find(|id| is_given(matches, id)) {
-        let option = id.replace('_', "-");
+        let option = if *id == "max_states" { "max-transitions" } else { id };
         return Some(Err(format!("`--{option}` does not apply to the trace of a {noun}")));
     }
     signals::watch();

@@ -15,9 +15,10 @@ use crate::world::{SettingRow, Settings, digest_of};
 use super::args::{Check, cores};
 use super::campaign::TimeShares;
 use super::processes::Processes;
+use super::remedies::Remedies;
 use super::{
-    Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, may_save, print, program,
-    repeated, save, shards, worst,
+    Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, may_save, print_json,
+    print_report, program, repeated, save, shards, worst,
 };
 
 /// The maximum number of states in the check of each other property after an unexpected violation.
@@ -81,11 +82,19 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     if !is_first {
         return Ok(status);
     }
-    print(&reports, options.json, |report| report.agreement.status());
+    if options.json {
+        print_json(&reports);
+    } else {
+        for (scenario, report) in scenarios.iter().zip(&reports) {
+            let text =
+                if options.quiet { report.to_string() } else { scenario.shown_check(report) };
+            print_report(&text, report.agreement, options.quiet);
+        }
+    }
     if !is_whole && failure().is_none() {
         return interrupted(reports.len(), scenarios.len(), "scenario", UNCHECKED);
     }
-    if let ([report], false) = (&reports[..], options.json)
+    if let ([report], false) = (&reports[..], options.json || options.quiet)
         && let Some(next) = next_after_check(catalogue, report, options)
     {
         verbatim!("  next: {next}");
@@ -140,7 +149,8 @@ fn finished(
              run that seed, use `{simulate} --seed {seed}`"
         ));
     }
-    Ok(if options.json { report } else { scenario.shown_check(report) })
+    report.notes.extend(Remedies::of(scenario, &report, options).notes());
+    Ok(report)
 }
 
 fn how(options: &Check) -> CheckOptions {
@@ -183,7 +193,7 @@ fn joined(
     let search = in_words(scenarios, from, options)?;
     // With collapsed states, process 0 searches again for a lasso, so all processes must agree.
     let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
-    let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
+    let limits = [(options.max_states, "transitions"), (options.max_depth, "levels")];
     let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
     let placed = (!scale.place_by.is_empty())
         .then(|| format!(", placed by {:?}", BTreeSet::from_iter(&scale.place_by)));
@@ -315,7 +325,7 @@ fn novelty(options: &Check, threads: usize) -> Novelty {
 fn repeating(found: NoveltySummary, is_guided: bool, options: &Check) -> String {
     // `--novelty` would not follow the scenario's guide.
     if options.novelty || options.from.is_some() || !is_guided {
-        return format!(" --novelty --seed {} --max-states {}", found.seed, found.transitions);
+        return format!(" --novelty --seed {} --max-transitions {}", found.seed, found.transitions);
     }
     let time = options.budget.map(|time| format!(" --for {}ms", time.as_millis()));
     let bytes = options.max_bytes.map(|bytes| format!(" --max-bytes {bytes}"));
@@ -344,7 +354,8 @@ fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check)
     // The limit decides when the last try of a long search is made.
     let is_of_try = report.walk_seed.is_some()
         || report.novelty.is_some() && is_guided && !options.novelty && options.from.is_none();
-    let limit = options.max_states.filter(|_| is_of_try).map(|it| format!(" --max-states {it}"));
+    let limit =
+        options.max_states.filter(|_| is_of_try).map(|it| format!(" --max-transitions {it}"));
     let by_novelty = by_novelty.unwrap_or_default() + &limit.unwrap_or_default();
     match (&report.verdict, &options.save) {
         (CheckOutcome::Holds, _) => simulation(named(catalogue, name)?, options),
@@ -355,6 +366,11 @@ fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check)
             "{program} check {name}{set}{by_novelty} --save failure.json; {program} replay \
              failure.json"
         )),
+        (CheckOutcome::Incomplete { .. }, _) => {
+            let scenario = named(catalogue, name)?;
+            let again = Remedies::of(scenario, report, options).command();
+            again.or_else(|| simulation(scenario, options)).filter(|_| !process::interrupted())
+        }
         _ => None,
     }
 }

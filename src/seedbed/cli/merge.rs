@@ -28,7 +28,7 @@ pub fn merge(
     extras: Extras<'_>,
     options: Merge,
 ) -> Status {
-    let Merge { files, out, jobs, save, no_time, json } = options;
+    let Merge { files, out, jobs, save, no_time, verbosity, json } = options;
     match shards::all(catalogue, &files)? {
         (Job::Simulate(_), _) if out.is_some() => {
             Err(UsageError("`--out` is for the shards of `run`".to_owned()))
@@ -50,6 +50,7 @@ pub fn merge(
                 shard,
                 out,
                 no_time,
+                verbosity,
                 json,
             };
             merge_seeds(named, &options, parts)

@@ -29,6 +29,7 @@ mod names;
 mod new;
 mod processes;
 mod reduce;
+mod remedies;
 mod replay;
 mod run;
 mod seed;
@@ -39,7 +40,6 @@ mod table;
 mod verdicts;
 mod workload;
 
-use std::fmt::Display;
 use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
@@ -56,6 +56,7 @@ use crate::report::{self, regressions};
 use crate::run::Agreement;
 use crate::scenario::{AnyScenario, catalogue, named};
 use crate::trace::Trace;
+use crate::world::Settings;
 
 use args::{Args, BatchArgs, Command, List, help};
 use extension::Extension;
@@ -170,7 +171,7 @@ fn run_over(
     }
     .write_global();
     let run = || match (extension.run)(&matches) {
-        Some(status) => status.map_err(UsageError),
+        Some(status) => status.map_err(|error| names::explained(error, &matches, catalogue)),
         None => {
             let args = Args::from_arg_matches(&matches).unwrap_or_else(|wrong| wrong.exit());
             // Ctrl-C kills the other commands at once.
@@ -267,17 +268,27 @@ fn one<'a>(catalogue: &'a [AnyScenario], name: &str) -> Result<&'a AnyScenario, 
     }
 }
 
-/// Prints reports as text, coloured by their exit status, or as one JSON object, which holds a list
-/// if there are several.
-fn print<R: Serialize + Display>(reports: &[R], json: bool, status: impl Fn(&R) -> u8) {
+/// Prints reports as one JSON object, which holds a list if there are several.
+fn print_json<R: Serialize>(reports: &[R]) {
     match reports {
-        [report] if json => verbatim!("{}", json!(report)),
-        _ if json => verbatim!("{}", json!({ "reports": reports })),
-        _ => {
-            let report = |report: &R| print::coloured(&report.to_string(), status(report));
-            reports.iter().for_each(|it| say!("{}", report(it)));
-        }
+        [report] => verbatim!("{}", json!(report)),
+        _ => verbatim!("{}", json!({ "reports": reports })),
     }
+}
+
+/// Prints the text of a report in the colour of its result, or only its first line.
+fn print_report(text: &str, agreement: Agreement, is_quiet: bool) {
+    let text = print::coloured(text, agreement.status());
+    match text.lines().next() {
+        Some(headline) if is_quiet => verbatim!("{headline}"),
+        _ => say!("{text}"),
+    }
+}
+
+/// The settings at the end of a seed's headline: all of them, or else those that the user has set.
+fn in_headline(settings: &Settings, set: &[String], is_verbose: bool) -> String {
+    let shown = if is_verbose { settings.to_string() } else { set.join(" ") };
+    if shown.is_empty() { shown } else { format!(" ({shown})") }
 }
 
 /// The path by which this program was called. In a user's crate it is not `seedbed`.

@@ -222,3 +222,29 @@ fn suggestions<'a>(catalogue: &'a [AnyScenario], name: &str) -> Vec<&'a str> {
     ];
     rules.into_iter().find(|names| !names.is_empty()).unwrap_or_default()
 }
+
+/// The error of another package's command. If the user has given `test` a scenario in place of a
+/// program, the error names the commands for scenarios instead.
+pub fn explained(
+    error: String,
+    matches: &clap::ArgMatches,
+    catalogue: &[AnyScenario],
+) -> UsageError {
+    let words =
+        matches.subcommand_matches("test").and_then(|it| it.try_get_many("command").ok()?);
+    let is_program = |name: &str| {
+        let folders = std::env::var_os("PATH").unwrap_or_default();
+        std::path::Path::new(name).is_file()
+            || std::env::split_paths(&folders).any(|folder| folder.join(name).is_file())
+    };
+    let is_scenario = |name: &&String| {
+        catalogue.iter().any(|it| it.name == **name || it.protocol() == *name) && !is_program(name)
+    };
+    let Some(name) = words.and_then(|mut words| words.next()).filter(is_scenario) else {
+        return UsageError(error);
+    };
+    UsageError(format!(
+        "`{name}` is a scenario, and `test` runs programs and cluster files: use `check {name}` or \
+         `simulate {name}`"
+    ))
+}

@@ -17,7 +17,9 @@ use crate::world::{Clocks, Settings};
 use super::args::{Replay, node};
 use super::print::coloured;
 use super::seed::{self, Seed};
-use super::{Status, UsageError, chosen, export, focus, of_trace, one, program, repeated};
+use super::{
+    Status, UsageError, chosen, export, focus, in_headline, of_trace, one, program, repeated,
+};
 
 /// What is replayed: the world, the run, and the violation that a file records.
 struct Run {
@@ -153,7 +155,8 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         verbatim!("{report}");
     } else {
         let selection = selection(&listing, &settings, options)?;
-        say!("{}", headline((&scenario.name, &settings), &listing, violation.as_ref(), too_little));
+        let shown = in_headline(&settings, &options.set, options.verbose || options.seed.is_none());
+        say!("{}", headline((&scenario.name, &shown), &listing, violation.as_ref(), too_little));
         if violation.is_none() {
             for note in unchecked {
                 say!("  {note}");
@@ -214,7 +217,7 @@ fn list(listing: &Listing, selection: &Selection, is_violated: bool) -> Result<(
 
 /// The first lines of a replay: its verdict, and the reason.
 fn headline(
-    (name, settings): (&str, &Settings),
+    (name, settings): (&str, &str),
     listing: &Listing,
     violation: Option<&Violation>,
     too_little: Option<Kept>,
@@ -222,15 +225,15 @@ fn headline(
     let steps = counted(listing.steps(), "step");
     match (violation, too_little) {
         (Some(violation @ Violation { property, .. }), _) => {
-            let said = format!("{name} violates \"{property}\" in {steps} ({settings})");
+            let said = format!("{name} violates \"{property}\" in {steps}{settings}");
             format!("{}\n  {}", coloured(&said, 1), listing.reason(violation))
         }
         (None, Some(kept)) => {
-            let said = format!("{name}: the replay is vacuous ({settings})");
+            let said = format!("{name}: the replay is vacuous{settings}");
             format!("{}\n  {kept}", coloured(&said, Agreement::Undecided.status()))
         }
         (None, None) => {
-            let said = format!("{name}: no property is violated in {steps} ({settings})");
+            let said = format!("{name}: no property is violated in {steps}{settings}");
             coloured(&said, 0)
         }
     }

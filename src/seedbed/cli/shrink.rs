@@ -53,9 +53,7 @@ fn one(catalogue: &[AnyScenario], path: &Path, options: &Shrink, how: ShrinkOpti
     if options.json {
         verbatim!("{}", in_json(&file.scenario, &shrinking));
     } else {
-        for (n, words) in scenario.shown_steps(shrinking.best()).iter().enumerate().skip(1) {
-            say!("{n:>4}  {words}");
-        }
+        say!("{}", scenario.shown_steps(shrinking.best())?.trim_end());
         say!("{}", in_words(&file.scenario, &shrinking));
         let program = super::program();
         say!("written to {}", out.display());

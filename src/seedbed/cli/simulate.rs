@@ -10,15 +10,15 @@ use crate::scenario::AnyScenario;
 use crate::simulate::seeds::ENDLESS;
 use crate::simulate::shard::{Tally, sum};
 use crate::simulate::spread::Spread;
-use crate::simulate::{Campaign, Scheduler, SimulateOptions, Statistics, WorldSize};
+use crate::simulate::{Campaign, Effort, Scheduler, SimulateOptions, Statistics, WorldSize};
 use crate::trace::Trace;
 
-use super::args::{Sampling, Seeds, Shard, Simulate};
+use super::args::{Sampling, Seeds, Shard, Simulate, Verbosity};
 use super::campaign::{SavedFailure, TimeShares};
 use super::shards::{self, Job, Results};
 use super::{
-    Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, layout, may_save, print,
-    program, repeated, save, seed, shrink, worst,
+    Status, UNCHECKED, UsageError, chosen, export, focus, in_headline, interrupted, layout,
+    may_save, print_json, print_report, program, repeated, save, seed, shrink, worst,
 };
 
 pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
@@ -42,7 +42,12 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
             Ok(match &mut shares {
                 Some(shares) => shares.spend(|share| run(Some(share)))?,
                 None if is_campaign => run(None)?,
-                None => scenario.run_seeds(&sizes.large, job.runner, &how(options))?,
+                None => {
+                    let (how, effort) = (&how(options), Effort::default());
+                    let (report, spread) =
+                        scenario.simulate_with_spread(&sizes.large, job.runner, how, effort)?;
+                    with_spread(report, spread, options)
+                }
             })
         };
         return reported(catalogue, options, one, |report| report.violations.first());
@@ -104,11 +109,19 @@ pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tal
         let (instance, how, host) = scenario.hosted_by(&sizes.large, runner, &how(options))?;
         let spread: Spread = tallies.iter().map(Tally::spread).sum();
         let found = sum(&instance, &how, host, tallies).map_err(refused)?;
-        let mut report = scenario.report_of(&instance, runner, found);
-        report.notes.extend(spread.note());
-        Ok(report)
+        Ok(with_spread(scenario.report_of(&instance, runner, found), spread, options))
     };
     reported(catalogue, options, one, SimulationReport::smallest_failure)
+}
+
+/// Adds the note on where the faults were, if the options ask for details.
+fn with_spread(
+    mut report: SimulationReport,
+    spread: Spread,
+    options: &Simulate,
+) -> SimulationReport {
+    report.notes.extend(spread.note().filter(|_| options.json || options.verbosity.verbose));
+    report
 }
 
 fn how(options: &Simulate) -> SimulateOptions {
@@ -143,6 +156,7 @@ fn reported(
     may_save("--save", options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
     may_save("--html", options.html.as_deref(), scenarios.len() == 1)?;
     let (set, scheduler) = (&options.job.set, campaign_of(options, options.budget).scheduler);
+    let Verbosity { quiet, verbose } = options.verbosity;
     let mut listing = None;
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
         let (sizes, left_out) = scenario.sizes_with(set, scheduler)?;
@@ -166,13 +180,24 @@ fn reported(
         } else {
             write_failure(catalogue, scenario, kept(&report), options)?;
         }
-        reports.push(if options.json { report } else { scenario.shown_simulation(report) });
+        reports.push(if options.json || quiet {
+            report
+        } else {
+            scenario.shown_simulation(report)
+        });
     }
-    print(&reports, options.json, |report| report.agreement.status());
+    if options.json {
+        print_json(&reports);
+    } else {
+        for report in &reports {
+            let text = report.text(&in_headline(&report.settings, set, verbose));
+            print_report(&text, report.agreement, quiet);
+        }
+    }
     if reports.len() < scenarios.len() {
         return interrupted(reports.len(), scenarios.len(), "scenario", UNCHECKED);
     }
-    if let ([report], false) = (&reports[..], options.json || process::interrupted()) {
+    if let ([report], false) = (&reports[..], options.json || quiet || process::interrupted()) {
         if let Some((finding, scenario)) = listing {
             say!("{}", finding.listing(&scenario)?);
             verbatim!(

@@ -198,6 +198,27 @@ pub(crate) fn agreement_of_check(expect: Expect, verdict: &CheckOutcome) -> Agre
 
 impl std::fmt::Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.write(f, &self.stored_steps())
+    }
+}
+
+impl Report {
+    /// The numbered steps of the counterexample or the skipping run, as a trace file spells them.
+    fn stored_steps(&self) -> String {
+        let mut text = String::new();
+        for (n, action) in
+            self.skipping_run.as_ref().unwrap_or(&self.trace).iter().enumerate().skip(1)
+        {
+            if self.cycle.is_some_and(|cycle| n == cycle + 1) {
+                text += "        the cycle begins here:\n";
+            }
+            text += &format!("  {n:>3}  {action}\n");
+        }
+        text
+    }
+
+    /// Writes the report, with these lines for the steps of its run.
+    pub(super) fn write(&self, f: &mut std::fmt::Formatter<'_>, steps: &str) -> std::fmt::Result {
         let (verdict, agreement) = (self.verdict.word(), self.agreement);
         let skips =
             self.skipping_run.as_ref().map(|_| format!(", some runs skip \"{FINAL_CALLS}\""));
@@ -211,15 +232,7 @@ impl std::fmt::Display for Report {
         if let Some(reason) = violation.or_else(|| self.verdict.reason()) {
             writeln!(f, "  {reason}")?;
         }
-        for (n, action) in self.trace.iter().enumerate().skip(1) {
-            if self.cycle.is_some_and(|cycle| n == cycle + 1) {
-                writeln!(f, "        the cycle begins here:")?;
-            }
-            writeln!(f, "  {n:>3}  {action}")?;
-        }
-        for (n, action) in self.skipping_run.iter().flatten().enumerate().skip(1) {
-            writeln!(f, "  {n:>3}  {action}")?;
-        }
+        f.write_str(steps)?;
         if self.verdict == CheckOutcome::Holds {
             self.partly_evaluated().iter().try_for_each(|it| writeln!(f, "  evaluated: {it}"))?;
         }

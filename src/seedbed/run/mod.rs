@@ -23,6 +23,7 @@ mod novelty;
 mod novelty_summary;
 mod other_properties;
 mod portfolio;
+pub(crate) mod remedy;
 mod replay;
 mod runner;
 mod settings;

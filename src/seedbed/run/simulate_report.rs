@@ -18,6 +18,9 @@ use super::agreement::Agreement;
 use super::checked_properties::quoted;
 use super::runner::Runner;
 
+/// The most seeds with each kind of result that the text of a report lists.
+pub(super) const SEEDS_LISTED: usize = 5;
+
 /// A seed whose run violated a property.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
@@ -122,8 +125,8 @@ impl Serialize for Log {
     }
 }
 
-/// The result of simulating seeds of one scenario. `Display` gives the text that `seedbed simulate`
-/// prints.
+/// The result of simulating seeds of one scenario. `Display` gives the text that
+/// `seedbed simulate --verbose` prints.
 #[doc(alias = "simulation result")]
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
@@ -236,19 +239,19 @@ impl SimulationReport {
     /// Writes the first few seeds that have failed, or have no verdict.
     fn write_seeds(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let failed = self.violations.len();
-        for failure in self.violations.iter().take(5) {
+        for failure in self.violations.iter().take(SEEDS_LISTED) {
             writeln!(f, "  seed {}: {}", failure.seed, failure.violation)?;
         }
-        if failed > 5 {
-            writeln!(f, "  and {} more", failed - 5)?;
+        if failed > SEEDS_LISTED {
+            writeln!(f, "  and {} more", failed - SEEDS_LISTED)?;
         }
-        for (seed, reason) in self.undecided.iter().take(5) {
+        for (seed, reason) in self.undecided.iter().take(SEEDS_LISTED) {
             writeln!(f, "  seed {seed} is undecided: {reason}")?;
         }
-        for (seed, reason) in self.unrefined.iter().take(5) {
+        for (seed, reason) in self.unrefined.iter().take(SEEDS_LISTED) {
             writeln!(f, "  seed {seed} does not refine the model: {reason}")?;
         }
-        for (seed, event) in self.nondeterministic.iter().take(5) {
+        for (seed, event) in self.nondeterministic.iter().take(SEEDS_LISTED) {
             writeln!(f, "  seed {seed} is not deterministic: {event}")?;
         }
         Ok(())
@@ -310,8 +313,19 @@ pub(crate) fn agreement_of_seeds(expect: Expect, report: &SimulationReport) -> A
 
 impl std::fmt::Display for SimulationReport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.text(&format!(" ({})", self.settings)))
+    }
+}
+
+impl SimulationReport {
+    /// The text of the report. Its headline ends with `settings`.
+    pub(crate) fn text(&self, settings: &str) -> String {
+        std::fmt::from_fn(|f| self.write(f, settings)).to_string()
+    }
+
+    fn write(&self, f: &mut std::fmt::Formatter<'_>, settings: &str) -> std::fmt::Result {
         let failed = self.violations.len();
-        let SimulationReport { scenario, runs, agreement, settings, .. } = self;
+        let SimulationReport { scenario, runs, agreement, .. } = self;
         let runs = counted(runs, "run");
         let undecided = match self.undecided.len() {
             0 => String::new(),
@@ -323,7 +337,7 @@ impl std::fmt::Display for SimulationReport {
         }
         let skipped = skipping.iter().map(|(name, runs)| format!(", {runs} skipped \"{name}\""));
         let others = undecided + &String::from_iter(skipped);
-        writeln!(f, "{scenario}: {failed} of {runs} failed{others}{agreement} ({settings})")?;
+        writeln!(f, "{scenario}: {failed} of {runs} failed{others}{agreement}{settings}")?;
         if failed == 0 && *agreement == Agreement::AsExpected && !self.properties.is_empty() {
             writeln!(f, "  what holds in these runs: {}", quoted(&self.properties))?;
         }

@@ -9,38 +9,33 @@ use crate::check::CheckOutcome;
 use crate::scenario::AnyScenario;
 use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;
-use crate::trace::{self, Trace, step};
-use crate::world::{Armed, FileRow, InFlightMessage, NodeNames, Transition, Wording, Words, World};
+use crate::trace::listing::Selection;
+use crate::trace::{self, Trace};
+use crate::world::{Armed, Finding, InFlightMessage, NodeNames, Transition, Wording, Words, World};
 
+use super::Unsupported;
 use super::check_report::Report;
-use super::simulate_report::SimulationReport;
-
-/// Begins a line below a numbered step.
-const BELOW_A_STEP: &str = "\n         ";
+use super::simulate_report::{SEEDS_LISTED, SimulationReport};
 
 impl AnyScenario {
-    /// The steps of a trace, with its start. The outcomes of a step follow it on further lines.
-    pub(crate) fn shown_steps(&self, file: &Trace) -> Vec<String> {
-        self.path_of(file).map_or_else(|| file.trace.clone(), |path| sentences(file, &path))
+    /// All steps of a trace, in the format of `replay` and of a test's report.
+    pub(crate) fn shown_steps(&self, file: &Trace) -> Result<String, Unsupported> {
+        let all = Selection { from: Some(0), ..Selection::default() };
+        Ok(self.replay_trace(file)?.listing.steps_text(&all))
     }
 
-    /// A report whose reason is followed by the values that the property compared.
-    pub(crate) fn shown_check(&self, mut report: Report) -> Report {
-        let Some(file) = report.counterexample() else { return report };
-        let (Some(path), CheckOutcome::Violated(violation)) =
-            (self.path_of(&file), &mut report.verdict)
-        else {
-            return report;
-        };
-        let (last, _) = path.last().expect("a path has its start");
-        let evidence = Evidence::of(&path, violation);
-        let mut lines = vec![evidence.reason.clone()];
-        lines.extend(evidence.compared.iter().cloned());
-        lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(NODES_MAX)));
-        lines.extend(evidence.also_violated());
-        violation.reason = lines.join("\n  ");
+    /// The text of a report, whose reason is followed by the values that the property compared.
+    pub(crate) fn shown_check(&self, report: &Report) -> String {
+        let file = report.counterexample().or_else(|| report.skipping_trace());
+        let path = file.as_ref().and_then(|file| self.path_of(file));
+        let Some((file, path)) = file.zip(path) else { return report.to_string() };
+        let mut report = report.clone();
+        if let CheckOutcome::Violated(violation) = &mut report.verdict {
+            violation.reason = reason_lines(&path, violation).join("\n  ");
+        }
         report.in_time = report.in_time.map(|found| self.shown_feasibility(&file, found));
-        Report { trace: sentences(&file, &path), ..report }
+        let Ok(steps) = self.shown_steps(&file) else { return report.to_string() };
+        std::fmt::from_fn(|f| report.write(f, &steps)).to_string()
     }
 
     /// The lines that name the other properties which fail at the end of a trace.
@@ -50,12 +45,18 @@ impl AnyScenario {
             .unwrap_or_default()
     }
 
-    /// A report whose reasons name the nodes, with a note if its seeds violate several properties.
+    /// A report whose listed seeds have the reasons that `check` gives, with a note if its seeds
+    /// violate several properties.
     pub(crate) fn shown_simulation(&self, mut report: SimulationReport) -> SimulationReport {
         let names = NodeNames::of(&*self.instantiate(&report.settings).machine);
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-        for failure in &mut report.violations {
-            failure.violation.reason = names.substituted(&failure.violation.reason);
+        for (place, failure) in report.violations.iter_mut().enumerate() {
+            let is_explained = place < SEEDS_LISTED && self.checkable();
+            let path = is_explained.then(|| self.path_of(&failure.counterexample(&self.name)));
+            failure.violation.reason = match path.flatten() {
+                Some(path) => reason_lines(&path, &failure.violation).join("\n    "),
+                None => names.substituted(&failure.violation.reason),
+            };
             *counts.entry(failure.violation.property.clone()).or_default() += 1;
         }
         if counts.len() > 1 {
@@ -92,22 +93,15 @@ impl AnyScenario {
     }
 }
 
-fn sentences(file: &Trace, path: &[(World, Option<Transition>)]) -> Vec<String> {
-    let wording = Wording::of(&path[0].0);
-    let mut steps = Vec::new();
-    for pair in path.windows(2) {
-        let [(before, Some(action)), (after, _)] = pair else { continue };
-        let mut lines = vec![wording.step(before, action).sentence];
-        lines.extend(step::outcomes(before, action, after));
-        let operations = step::performed(&FileRow::of_step(before, action));
-        lines.extend((!operations.is_empty()).then(|| operations.join(", ")));
-        steps.push(lines.join(BELOW_A_STEP));
-    }
-    // Reports leave out the start, so its crashes are told with the first step.
-    if let Some((step, crashes)) = steps.first_mut().zip(wording.crashes_at_start(&path[0].0)) {
-        *step = format!("{crashes}; then {step}");
-    }
-    file.trace.iter().take(1).cloned().chain(steps).collect()
+/// The reason of a violation at the end of a path, and the values or states that show it.
+fn reason_lines(path: &[(World, Option<Transition>)], violation: &Finding) -> Vec<String> {
+    let (last, _) = path.last().expect("a path has its start");
+    let evidence = Evidence::of(path, violation);
+    let mut lines = vec![evidence.reason.clone()];
+    lines.extend(evidence.compared.iter().cloned());
+    lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(NODES_MAX)));
+    lines.extend(evidence.also_violated());
+    lines
 }
 
 /// The shown phrase for the stored one of each message and timer of a run.

@@ -22,14 +22,18 @@ const OTHER_STATES_MAX: usize = 20_000;
 /// The most fixed seeds that a report names.
 const NAMED_SEEDS_MAX: usize = 8;
 
-/// Checks a scenario's small world, up to a number of states.
+/// Checks a scenario's small world, up to a number of transitions.
 pub(super) fn check(scenario: &AnyScenario, search: Search, states_max: usize) -> Report {
     let options = CheckOptions { search, states_max: Some(states_max), ..CheckOptions::default() };
+    let mut remedies = Vec::new();
     let mut report = checked_by(scenario, |settings| {
         let found = scenario.model_check_with_tries((settings, &scenario.guide), options, None)?;
         let budget = Novelty { time: None, ..Novelty::lasting(Duration::ZERO) };
-        Ok(scenario.followed_by_novelty(found, None, budget))
+        let found = scenario.followed_by_novelty(found, None, budget);
+        remedies = scenario.remedies_in_code(&found);
+        Ok(found)
     });
+    report.notes.extend(remedies);
     if search != Search::default() {
         let _ = write!(report.extent, " with {}", search.name());
     }

@@ -369,6 +369,12 @@ impl Listing {
                 "  from step {step} on, only another fault could prevent the violation"
             );
         }
+        text + &self.steps_text(selection)
+    }
+
+    /// Formats the selected steps, without the explanation of the violation.
+    pub(crate) fn steps_text(&self, selection: &Selection) -> String {
+        let mut text = String::new();
         let mut rows = self.selected(selection);
         let mut detailed = rows.clone();
         if !selection.full && !selection.is_narrow() && !self.is_short() && rows.len() > STEPS_MAX {
@@ -484,7 +490,11 @@ impl Listing {
             self.cycle.is_some_and(|cycle| (before..self.diagram.rows[*row].step).contains(&cycle))
         };
         let end = rows.end.min(self.diagram.rows.len() - 1);
-        let is_shown = |begin: &usize| !selection.is_narrow() || *begin == rows.end;
+        let is_shown = |begin: &usize| {
+            let only_time_passes =
+                (*begin..rows.end).all(|row| self.diagram.rows[row].kind == diagram::Kind::Time);
+            !selection.is_narrow() || only_time_passes
+        };
         let begin = (rows.start..=end).find(begins).filter(is_shown);
         self.left_out(text, rows.start..begin.unwrap_or(rows.end), selection);
         if let Some(begin) = begin {

@@ -50,7 +50,7 @@ pub(super) fn decided(
     let CheckOutcome::Incomplete { reason } = &last.verdict else { return last };
     let advice = format!(
         "a client retries many times, each time with a new request identifier{finding}: bound its \
-         attempts, or raise `--max-states`; "
+         attempts, or raise `--max-transitions`; "
     );
     let reason = reason.clone().explained(&advice, "");
     last.undecided(reason)

@@ -20,7 +20,7 @@ pub struct Overview {
     #[arg(long, value_name = "NAME")]
     pub only: Vec<String>,
     /// The number of threads [default: one for each core]
-    #[arg(long, visible_alias = "threads", value_name = "N", value_parser = threads)]
+    #[arg(long, short, visible_alias = "threads", value_name = "N", value_parser = threads)]
     pub jobs: Option<usize>,
 }
 
@@ -66,7 +66,7 @@ pub struct BatchArgs {
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
     /// The number of threads
-    #[arg(long, visible_alias = "threads", value_name = "N")]
+    #[arg(long, short, visible_alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Prints one JSON object

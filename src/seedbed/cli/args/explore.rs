@@ -23,9 +23,9 @@ pub struct Explore {
     /// Opens the seed's whole run, as `replay --seed` lists it
     #[arg(long, requires = "seed")]
     pub no_shrink: bool,
-    /// Stops the search for a counterexample after generating this many states, including
-    /// duplicates
-    #[arg(long, default_value_t = 2_000_000, conflicts_with = "seed")]
+    /// Stops the search for a counterexample after this many transitions
+    #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
+    #[arg(default_value_t = 2_000_000, conflicts_with = "seed")]
     pub max_states: usize,
     #[command(flatten)]
     pub sampling: Sampling,

@@ -57,8 +57,8 @@ const PAGES: [Page; 10] = [
         ],
         groups: &[
             ("What to test", &["property", "set", "from"]),
-            ("Output", &["save", "html", "json"]),
-            ("Limits", &["for", "max-states", "max-depth", "max-bytes"]),
+            ("Output", &["save", "html", "quiet", "json"]),
+            ("Limits", &["for", "max-transitions", "max-depth", "max-bytes"]),
             ("The search", &["threads", "engine", "reduce", "fingerprints", "novelty", "seed"]),
         ],
     },
@@ -72,7 +72,7 @@ const PAGES: [Page; 10] = [
         groups: &[
             ("Seeds", &["seed", "seeds", "for", "until-failure", "keep-going"]),
             CONFIGURATION,
-            ("Output", &["save", "html", "no-time", "json"]),
+            ("Output", &["save", "html", "no-time", "quiet", "verbose", "json"]),
             ("The runs", &["runner", "scheduler", "size", "refine", "check-determinism"]),
             ("Threads and machines", &["jobs", "shard", "out"]),
         ],
@@ -88,7 +88,7 @@ const PAGES: [Page; 10] = [
             ("The run of a seed", &["seed", "runner", "scheduler", "size", "set"]),
             ("What to test", &["against", "property", "within"]),
             ("Steps to list", &["full", "node", "call", "from", "to"]),
-            ("Output", &["html", "svg", "json"]),
+            ("Output", &["html", "svg", "verbose", "json"]),
         ],
     },
     Page {
@@ -96,11 +96,11 @@ const PAGES: [Page; 10] = [
         examples: [
             ("shrink bug.json", "write the smaller run to bug.min.json"),
             ("shrink bug.json --html bug.html", "also write it as a page"),
-            ("shrink bug.json --max-states 0", "don't search for a shortest run"),
+            ("shrink bug.json --max-transitions 0", "don't search for a shortest run"),
         ],
         groups: &[
             ("Output", &["out", "html", "json"]),
-            ("Limits", &["seeds", "max-steps", "max-states", "jobs"]),
+            ("Limits", &["seeds", "max-steps", "max-transitions", "jobs"]),
         ],
     },
     Page {

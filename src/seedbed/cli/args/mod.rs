@@ -23,7 +23,7 @@ pub use batches::{BatchArgs, Bugs, Cover, List, Overview, Run};
 pub use explore::Explore;
 pub use histories::Judge;
 pub use search::{Check, ScaleArgs};
-pub use seeds::{Merge, Sampling, Seeds, Shard, Simulate};
+pub use seeds::{Merge, Sampling, Seeds, Shard, Simulate, Verbosity};
 pub use traces::{Export, Form, Replay, Shrink};
 pub use values::{cores, node, page, size, threads};
 pub use workload::Workload;

@@ -25,9 +25,9 @@ pub struct Check {
     /// two seconds. There is none with `--max-depth` or a checkpoint.
     ///
     /// Each thread searches with a seed of its own, so another number of threads may find another
-    /// run. With `--novelty --max-states N`, the default is one thread. The report of a find names
-    /// the seed and the transitions, and `--novelty --seed S --max-states N` repeats it if memory
-    /// suffices.
+    /// run. With `--novelty --max-transitions N`, the default is one thread. The report of a find
+    /// names the seed and the transitions, and `--novelty --seed S --max-transitions N` repeats it
+    /// if memory suffices.
     ///
     /// At three quarters of `--max-bytes`, all threads start again with new seeds. Beside a
     /// breadth-first search, they end instead.
@@ -47,11 +47,11 @@ pub struct Check {
     pub seeds: Option<String>,
     /// The number of threads; with several, stateright's counterexamples may not be the shortest
     /// [default: 1, and all cores for a search by novelty]
-    #[arg(long, visible_alias = "jobs", value_name = "N", value_parser = threads)]
+    #[arg(long, short = 'j', visible_alias = "jobs", value_name = "N", value_parser = threads)]
     pub threads: Option<usize>,
-    /// Stops after generating this many states, including duplicates; after a million or more,
-    /// seeds and the search by novelty get a last try
-    #[arg(long)]
+    /// Stops after this many transitions, including those to a known state; after a million or
+    /// more, seeds and the search by novelty get a last try
+    #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
     pub max_states: Option<usize>,
     /// Stops at this depth of the search
     #[arg(long)]
@@ -105,6 +105,9 @@ pub struct Check {
     /// Changes a setting, as in `--set clients=3`; `--help` lists all
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
+    /// Prints only one line for each scenario, with its verdict
+    #[arg(long, short, conflicts_with = "json")]
+    pub quiet: bool,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,

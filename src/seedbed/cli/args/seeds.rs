@@ -33,7 +33,7 @@ pub struct Simulate {
     #[command(flatten)]
     pub sampling: Sampling,
     /// The number of threads; it does not change the results
-    #[arg(long, visible_alias = "threads", value_name = "N")]
+    #[arg(long, short, visible_alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Stops at the first seed that fails
@@ -73,9 +73,22 @@ pub struct Simulate {
     /// Omits the elapsed time, so that equal results give byte-identical output
     #[arg(long)]
     pub no_time: bool,
+    #[command(flatten)]
+    pub verbosity: Verbosity,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
+}
+
+// How much the report of some seeds says.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub struct Verbosity {
+    /// Prints only one line for each scenario, with its verdict
+    #[arg(long, short, conflicts_with_all = ["json", "verbose"])]
+    pub quiet: bool,
+    /// Prints all settings, and not only those of `--set`, and where in the runs the faults were
+    #[arg(long, short)]
+    pub verbose: bool,
 }
 
 // The arguments that determine the run of a seed, besides the settings.
@@ -152,7 +165,7 @@ pub struct Merge {
     #[arg(long)]
     pub out: Option<PathBuf>,
     /// The number of threads
-    #[arg(long, visible_alias = "threads", value_name = "N")]
+    #[arg(long, short, visible_alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// For shards of `simulate`, saves the shortest trace that violates the same property as the
@@ -162,6 +175,8 @@ pub struct Merge {
     /// Omits the elapsed time, so that equal results give byte-identical output
     #[arg(long)]
     pub no_time: bool,
+    #[command(flatten)]
+    pub verbosity: Verbosity,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,

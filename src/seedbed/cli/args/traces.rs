@@ -69,6 +69,9 @@ pub struct Replay {
     /// Changes a setting; needs `--seed`
     #[arg(long, value_name = "KEY=VALUE", requires = "seed")]
     pub set: Vec<String>,
+    /// Prints all settings of a seed, and not only those of `--set`
+    #[arg(long, short, requires = "seed")]
+    pub verbose: bool,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
@@ -130,15 +133,16 @@ pub struct Shrink {
     /// No limit depends on time.
     #[arg(long, default_value_t = ShrinkOptions::default().steps_max)]
     pub max_steps: u64,
-    /// The maximum number of states that the model checker generates to find a shortest
+    /// The maximum number of transitions that the model checker takes to find a shortest
     /// counterexample; 0 skips that search.
     ///
     /// It also limits how many handlers that search executes: by default to 20,000, and those that
     /// `--max-steps` has left.
-    #[arg(long, default_value_t = ShrinkOptions::default().states_max)]
+    #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
+    #[arg(default_value_t = ShrinkOptions::default().states_max)]
     pub max_states: usize,
     /// The number of threads
-    #[arg(long, visible_alias = "threads", value_name = "N")]
+    #[arg(long, short, visible_alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Prints one JSON object
