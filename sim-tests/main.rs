@@ -17,6 +17,7 @@ mod dependencies;
 mod end_to_end;
 mod exports;
 mod files;
+mod first_protocol;
 #[cfg(madsim)]
 mod go_programs;
 mod house;

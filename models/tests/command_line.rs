@@ -315,7 +315,10 @@ fn a_shell_gets_its_completions() {
         let output = Command::new("bash").args(["-c", &call]).output().expect("there is a bash");
         String::from_utf8(output.stdout).expect("it is text").trim_end().to_owned()
     };
-    assert_eq!(offered(&["seedbed", "check", "lease-lock/unf"]), "lease-lock/unfenced");
+    assert_eq!(
+        offered(&["seedbed", "check", "lease-lock/unf"]),
+        "lease-lock/unfenced lease-lock/unfenced-paused"
+    );
     assert_eq!(offered(&["seedbed", "simulate", "abd", "--set", "clie"]), "clients=");
     assert_eq!(offered(&["seedbed", "judge", "--object", "list-"]), "list-append");
     assert_eq!(offered(&["seedbed", "judge", "--model", "lineariz"]), "linearizable");

@@ -54,8 +54,8 @@ fn each_protocol_has_a_line_under_its_problem() {
         "elections caught proved",
         "ring-election 5/5 one leader; every call returns; calls return the highest id",
         "",
-        "18 of 18 scenarios are as expected.",
-        "Proved: 8 of 8 correct variants, in every interleaving of a small configuration.",
+        "19 of 19 scenarios are as expected.",
+        "Proved: 9 of 9 correct variants, in every interleaving of a small configuration.",
         "Caught: 10 of 10 broken variants, by the model checker or by one of 100 seeds.",
     ];
     assert_eq!(lines(&text)[..expected.len()], expected, "{text}");
@@ -67,7 +67,7 @@ fn each_protocol_has_a_line_under_its_problem() {
 fn verbose_has_a_row_for_each_scenario() {
     let text = printed(&[&TWO_PROBLEMS[..], &["--verbose"]].concat(), None);
     let rows: Vec<&str> = text.lines().take_while(|line| !line.is_empty()).collect();
-    assert_eq!(rows.len(), 18, "{text}");
+    assert_eq!(rows.len(), 19, "{text}");
     assert_eq!(rows.iter().filter(|row| row.contains(" violates \"")).count(), 10, "{text}");
 }
 
@@ -94,13 +94,13 @@ fn list_is_an_overview_unless_asked_for_scenarios() {
     let entry = [
         "lock-row A lock that is a row in a database, with the time at which the lock",
         "expires.",
-        "4 correct, 5 broken: only the newest grant is used (+3)",
+        "5 correct, 5 broken: only the newest grant is used (+3)",
     ];
     assert!(lines(&overview).windows(3).any(|lines| lines == entry), "{overview}");
     let scenarios = |args: &[&str]| printed(args, None).matches("\n  expected: ").count();
     assert_eq!(scenarios(&["list", "--verbose"]), models::scenarios().len());
     assert_eq!(scenarios(&["--verbose", "list"]), models::scenarios().len());
-    assert_eq!(scenarios(&["list", "lock-row"]), 9);
+    assert_eq!(scenarios(&["list", "lock-row"]), 10);
     assert_eq!(scenarios(&["list", "locks"]), models::locks::scenarios().len());
 }
 

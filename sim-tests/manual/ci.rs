@@ -2,7 +2,7 @@
 
 use seedbed::check::Search;
 use seedbed::run::Runner;
-use seedbed::testing::TestOptions;
+use seedbed::testing::{Suite, TestOptions};
 
 use super::simulation::token;
 
@@ -18,4 +18,10 @@ fn a_test_chooses_its_runner_and_its_checker() {
     options.check(token()).assert_violated("one token");
     options.clone().seeds(0..100).simulate(token().deployable()).assert_violated("one token");
     options.fixed_seeds([1]).test([token().deployable().violates("one token")]);
+}
+
+#[test]
+fn a_test_raises_its_limit() {
+    let suite = Suite { states_max: 20_000_000, ..Suite::default() };
+    TestOptions::from(suite).test([token().violates("one token")]);
 }
