@@ -4,9 +4,9 @@
 //! A trace is adapted in up to three stages. The later ones cost more, and are needed only while
 //! the run lacks the saved violation.
 //!
-//! 1. [`Adapted::read`] takes the counterpart of each step that has one, and leaves out the others.
-//! 2. [`Adapted::retimed`] searches for other times of the steps.
-//! 3. [`Adapted::searched`] model-checks the runs that branch off from the result.
+//! 1. `Adapted::read` takes the counterpart of each step that has one, and leaves out the others.
+//! 2. `Adapted::retimed` searches for other times of the steps.
+//! 3. `Adapted::searched` model-checks the runs that branch off from the result.
 
 use std::cmp::Ordering;
 use std::fmt;
