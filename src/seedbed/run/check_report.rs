@@ -15,7 +15,8 @@ use super::agreement::Agreement;
 use super::checked_properties::quoted;
 use super::novelty_summary::NoveltySummary;
 
-/// The result of model-checking one scenario. `Display` gives the text that `seedbed check` prints.
+/// The result of model-checking one scenario. `Display` gives the text of `seedbed check`, but
+/// spells the steps as a trace file does.
 #[doc(alias = "model checking result")]
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
