@@ -11,6 +11,7 @@ use seedbed::scenario::{AnyScenario, CALLS_RETURN, FINAL_CALLS, Property};
 use seedbed::world::{HistoryForm, World};
 
 use super::automaton::{ALARM, Node, Op, READ, Tabular};
+use super::excuse::Excuse;
 use super::features::Feature::{self, *};
 use super::features::{Dice, Features};
 use super::table::{HORIZON, Size, Table, random_table};
@@ -64,6 +65,7 @@ pub struct Case {
     /// As after `--set`.
     pub settings: Vec<&'static str>,
     pub forbidden: Forbidden,
+    pub excuse: Option<Excuse>,
     /// The node that each client calls.
     pub callees: [NodeId; 2],
     /// The steps with which every run of a check begins.
@@ -99,6 +101,7 @@ impl Case {
                 read: dice.below(3 * PHASES),
             },
             callees: [NodeId(dice.one_in(4).into()), NodeId(dice.below(size.nodes))],
+            excuse: None,
             guide: Vec::new(),
             features,
             size,
@@ -178,23 +181,27 @@ impl Case {
     }
 
     fn typed<P: Tabular + Checkable>(&self, calls_return: bool) -> Scenario<P> {
-        let forbidden = self.forbidden;
+        let Case { forbidden, excuse, .. } = *self;
+        let excuses = move |system: &System<'_, P>| excuse.is_some_and(|it| it.applies(system));
         let mut scenario = self
             .bare::<P>()
-            .always(INVARIANT, move |system| phases(system) != forbidden.always)
+            .always(INVARIANT, move |it| phases(it) != forbidden.always || excuses(it))
             .monitor(MONITOR, (), move |(), event| match event {
                 Event::Marked(_, mark) if is_forbidden(*mark, forbidden) => Err(mark.name.into()),
                 _ => Ok(()),
             });
         if self.has(InTheEnd) {
-            scenario = scenario.in_the_end(ENDS_WELL, move |it| !forbidden.ends_badly(phases(it)));
+            scenario = scenario
+                .in_the_end(ENDS_WELL, move |it| !forbidden.ends_badly(phases(it)) || excuses(it));
         }
         if self.has(Eventually) {
-            scenario = scenario.eventually(PROGRESS, |it| has_progressed(phases(it)));
+            scenario =
+                scenario.eventually(PROGRESS, move |it| has_progressed(phases(it)) || excuses(it));
         }
         if self.has(EventuallyAlways) {
-            scenario =
-                scenario.eventually_always(STABLE, move |it| !forbidden.is_unstable(phases(it)));
+            scenario = scenario.eventually_always(STABLE, move |it| {
+                !forbidden.is_unstable(phases(it)) || excuses(it)
+            });
         }
         if self.has(Assumes) {
             let names = scenario.properties.iter().map(Property::name);
@@ -241,6 +248,7 @@ impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Case { features, table, settings, forbidden, callees, .. } = self;
         writeln!(f, "{features:?}\n{settings:?}\n{forbidden:?}, clients call {callees:?}")?;
+        self.excuse.iter().try_for_each(|excuse| writeln!(f, "excuse: {excuse:?}"))?;
         let mut rows = table.iter().filter(|(_, reaction)| !reaction.is_empty());
         rows.try_for_each(|(row, reaction)| writeln!(f, "  {row:?}: {reaction:?}"))
     }

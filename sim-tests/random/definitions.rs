@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use seedbed::world::{CALLS_RETURN, Node, Status, Transition, TransitionKind, WELL_FORMED};
+use seedbed::world::{
+    Budget, Budgets, CALLS_RETURN, Node, Status, Transition, TransitionKind, WELL_FORMED,
+};
 
 use super::case::{Case, ENDS_WELL, INVARIANT, PROGRESS, STABLE, has_progressed};
 use super::features::Feature::*;
@@ -34,17 +36,26 @@ pub struct Definitions<'a> {
     graph: &'a Graph,
     /// For each world, how many final calls it has yet to make.
     finals_left: Vec<usize>,
+    /// For each world, the budgets of its start without the faults since then.
+    budgets_left: Vec<Budgets>,
 }
 
 impl<'a> Definitions<'a> {
     /// The starts of the graph must have made no final call.
     pub fn new(case: &'a Case, graph: &'a Graph) -> Self {
         let finals = graph.worlds[0].system.instance.machine.final_calls();
-        let mut this = Definitions { case, graph, finals_left: vec![finals; graph.worlds.len()] };
+        let finals_left = vec![finals; graph.worlds.len()];
+        let budgets_left = graph.worlds.iter().map(|it| it.system.budgets()).collect();
+        let mut this = Definitions { case, graph, finals_left, budgets_left };
         for (from, edges) in graph.edges.iter().enumerate() {
             for edge in edges {
                 let made = usize::from(this.is_final_call(&edge.action));
                 this.finals_left[edge.to] = this.finals_left[from] - made;
+                let spent = Budgets::spent(std::slice::from_ref(&edge.action));
+                for budget in Budget::ALL.into_iter().filter(|_| case.excuse.is_some()) {
+                    *this.budgets_left[edge.to].of(budget) =
+                        this.budgets_left[from].get(budget) - spent.get(budget);
+                }
             }
         }
         this
@@ -61,7 +72,7 @@ impl<'a> Definitions<'a> {
         let has_livelock = self.has_livelock();
         let ends = case.has(InTheEnd);
         let verdicts = [
-            (INVARIANT, graph.worlds.iter().any(|it| case.phases(it) == case.forbidden.always)),
+            (INVARIANT, graph.set(|it| self.is_forbidden(it)).contains(&true)),
             (WELL_FORMED, self.has_timelock()),
             (CALLS_RETURN, !case.has(Blocking) && self.has_stuck_call()),
             (ENDS_WELL, ends && (has_livelock || self.ends_badly())),
@@ -79,6 +90,16 @@ impl<'a> Definitions<'a> {
             runs_end: graph.is_complete() && !graph.has_cycle(),
             is_complete: graph.is_complete(),
         }
+    }
+
+    fn is_excused(&self, world: usize) -> bool {
+        let (system, left) = (&self.graph.worlds[world].system, self.budgets_left[world].into());
+        self.case.excuse.is_some_and(|excuse| excuse.applies_with(system, &left))
+    }
+
+    fn is_forbidden(&self, world: usize) -> bool {
+        self.case.phases(&self.graph.worlds[world]) == self.case.forbidden.always
+            && !self.is_excused(world)
     }
 
     fn nodes_differ(&self, one: usize, other: usize) -> bool {
@@ -129,13 +150,16 @@ impl<'a> Definitions<'a> {
     fn is_bad_end(&self, world: usize) -> bool {
         self.clients_rest(world)
             && self.finals_left[world] == 0
+            && !self.is_excused(world)
             && self.case.forbidden.ends_badly(self.case.phases(&self.graph.worlds[world]))
     }
 
     /// Whether `in_the_end` is false in a world that no run without faults changes any more.
     fn ends_badly(&self) -> bool {
         let graph = self.graph;
-        let changes = graph.may_reach(|from| graph.steps(from).any(|it| !self.is_idle(from, it)));
+        let changes = graph.may_reach(|from| {
+            self.is_excused(from) || graph.steps(from).any(|it| !self.is_idle(from, it))
+        });
         (0..changes.len()).any(|world| !changes[world] && self.is_bad_end(world))
     }
 
@@ -154,7 +178,9 @@ impl<'a> Definitions<'a> {
 
     fn may_never_progress(&self) -> bool {
         let graph = self.graph;
-        let waits = graph.set(|world| !has_progressed(self.case.phases(&graph.worlds[world])));
+        let waits = graph.set(|world| {
+            !has_progressed(self.case.phases(&graph.worlds[world])) && !self.is_excused(world)
+        });
         let stays = |from: usize, edge: &Edge| waits[from] && waits[edge.to];
         let ends = graph.fair_ends(&stays, &|_| true).concat();
         let ends = graph.set(|world| waits[world] && ends.contains(&world));
@@ -164,6 +190,7 @@ impl<'a> Definitions<'a> {
     fn may_never_stabilize(&self) -> bool {
         let is_unstable = |world: &usize| {
             self.case.forbidden.is_unstable(self.case.phases(&self.graph.worlds[*world]))
+                && !self.is_excused(*world)
         };
         self.graph.fair_ends(&|_, _| true, &|_| true).concat().iter().any(is_unstable)
     }

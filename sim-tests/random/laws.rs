@@ -9,6 +9,7 @@ use seedbed::world::WELL_FORMED;
 use crate::random_cases::is_needed;
 
 use super::case::Case;
+use super::excuse::Excuse;
 use super::features::Dice;
 use super::features::Feature::{self, *};
 
@@ -89,6 +90,15 @@ fn a_larger_fault_budget_never_turns_a_violation_into_a_pass() {
 fn nor_does_a_budget_for_an_excluded_fault() {
     for_cases(5, |case| {
         let case = with(case, Assumes);
+        stays_violated(&case, &with_more_faults(&case))
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn nor_does_a_budget_that_the_properties_read() {
+    for_cases(7, |case| {
+        let case = Case { excuse: Some(Excuse::AnyFault), ..with(case, InTheEnd) };
         stays_violated(&case, &with_more_faults(&case))
     });
 }

@@ -9,6 +9,7 @@ mod case;
 mod comparison;
 mod definitions;
 mod evidence;
+mod excuse;
 mod features;
 mod graph;
 mod laws;
@@ -24,6 +25,7 @@ use crate::random_cases::{is_needed, times};
 use case::{Case, ENDS_WELL, INVARIANT, MONITOR, PROGRESS, STABLE};
 use comparison::{Disagreement, compare};
 use evidence::Evidence;
+use excuse::{EXCUSES, Excuse};
 use features::Feature::*;
 use features::{Features, SWITCHES};
 
@@ -97,7 +99,11 @@ fn minimal(mut case: Case, mut found: Disagreement, worlds_max: usize) -> (Case,
 }
 
 /// Compares the engines on the first case of a number that is small enough.
-fn compared(number: usize, given: &[Feature]) -> (Features, BTreeSet<Evidence>) {
+fn compared(
+    number: usize,
+    given: &[Feature],
+    excuse: Option<Excuse>,
+) -> (Features, BTreeSet<Evidence>) {
     let mut dice = Dice::new(number as u64);
     let worlds_max = if number < 2 * CASES { WORLDS_MAX } else { 3 * WORLDS_MAX };
     for _ in 0..DRAWS_MAX {
@@ -105,6 +111,10 @@ fn compared(number: usize, given: &[Feature]) -> (Features, BTreeSet<Evidence>) 
         if given.contains(&EventuallyAlways) {
             case = case.without(Library).without(InTheEnd);
             case.features.insert(EventuallyAlways);
+        }
+        if excuse.is_some() {
+            // The given steps of a guide might pass a goal.
+            case = Case { excuse, ..case.without(Guide) };
         }
         match compare(&case, worlds_max) {
             Ok(evidence) if evidence.is_empty() => {}
@@ -175,12 +185,13 @@ fn missing(results: &[(Features, BTreeSet<Evidence>)]) -> Option<(String, Vec<Fe
 #[ignore = "slow"]
 fn all_engines_agree_with_the_definitions() {
     let planned = CASES * times() as usize;
-    let mut results = Vec::from_iter((0..planned).map(|number| compared(number, &given(number))));
+    let mut results =
+        Vec::from_iter((0..planned).map(|number| compared(number, &given(number), None)));
     // A change of the rules changes which cases are small, so no fixed number is sure to suffice.
     while let Some((what, features)) = missing(&results) {
         assert!(results.len() < planned + FURTHER_MAX, "no case has {what} with {features:?}");
         println!("case {} seeks {what} with {features:?}", results.len());
-        results.push(compared(results.len(), &features));
+        results.push(compared(results.len(), &features, None));
     }
 }
 
@@ -195,9 +206,27 @@ fn eventually_always_agrees_with_its_definition() {
         }
         let given =
             [themes[number as usize % themes.len()], &[EventuallyAlways, Blocking]].concat();
-        let (_, evidence) = compared(number as usize, &given);
+        let (_, evidence) = compared(number as usize, &given, None);
         proofs += u32::from(evidence.contains(&Evidence::Proof));
         violations += u32::from(evidence.contains(&Evidence::Violation(STABLE.to_owned())));
     }
     assert!(proofs >= 3 && violations >= 5, "{proofs} proofs, {violations} violations");
+}
+
+#[test]
+#[ignore = "slow"]
+fn properties_that_read_budgets_disks_and_clocks_agree_with_their_definitions() {
+    let kinds = [InTheEnd, Eventually, InTheEnd, EventuallyAlways];
+    let violations = [INVARIANT, ENDS_WELL, PROGRESS, STABLE].map(str::to_owned);
+    let mut missing = BTreeSet::from(violations.map(Evidence::Violation));
+    missing.insert(Evidence::Proof);
+    for number in 0.. {
+        if !is_needed(number as u32, 80, missing.is_empty()) {
+            break;
+        }
+        let (excuse, features) = EXCUSES[number % EXCUSES.len()];
+        let given = [features, &[kinds[number / EXCUSES.len() % kinds.len()], Blocking]].concat();
+        missing = &missing - &compared(number, &given, Some(excuse)).1;
+    }
+    assert!(missing.is_empty(), "no case has {missing:?}");
 }

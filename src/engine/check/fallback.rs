@@ -17,6 +17,8 @@ pub struct GivenUp {
     /// Why symmetry reduction is not sound.
     symmetry: Option<Stop>,
     dead_messages: bool,
+    /// Whether dead messages must stay in flight as long as they can be lost or duplicated.
+    faults_of_dead_messages: bool,
     /// A difference between two runs of a step that no reduction explains.
     impurity: Option<Stop>,
 }
@@ -31,6 +33,7 @@ impl GivenUp {
             reductions.give_up_symmetry(&why.to_string());
         }
         reductions.drops_dead &= !self.dead_messages;
+        reductions.shows_budgets |= self.faults_of_dead_messages;
     }
 
     /// Gives up a reduction that casts doubt on the verdict of a search. Returns whether it did.
@@ -43,7 +46,11 @@ impl GivenUp {
     ) -> bool {
         let instance = &space.instance;
         let has_bug = reductions.injected_bug != InjectedBug::None;
+        let hides_faults = has_dropped && !reductions.shows_budgets;
         match verdict {
+            CheckOutcome::Holds if hides_faults && instance.sees_idle_link_faults() && !has_bug => {
+                self.faults_of_dead_messages = true;
+            }
             CheckOutcome::Holds => return false,
             CheckOutcome::Incomplete { reason } if reductions.proof_only.is_some() => {
                 self.proof_only = Some(reason.clone());

@@ -66,8 +66,9 @@
 //! fault budgets. A counterexample keeps its length, but may be another one. Subsumption is refused
 //! with liveness properties and a final phase, with sleep sets, persistent sets and quorum steps,
 //! and unless all states are whole in one process. It is also refused if an `always` property uses
-//! the untyped system, as `system.left` and `system.partition` do. A search for livelocks has none,
-//! and neither has one that has had to compress its states.
+//! the untyped system, as `system.left` and `system.partition` do, or if a condition at quiescence
+//! depends on the budgets. A search for livelocks has none, and neither has one that has had to
+//! compress its states.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -239,7 +240,7 @@ impl Reductions {
             refused.push(Refusal::new(Reduce::Dead, why));
         }
         let mut properties = instance.properties.iter().filter(|it| it.name != CALLS_RETURN);
-        // No budget is left in a quiescent state.
+        // If a condition at quiescence turns out to depend on the budgets, the search is repeated.
         let shows_budgets =
             properties.any(|it| matches!(it.kind, Kind::System | Kind::Liveness(_)));
         let mut reductions = Reductions {

@@ -41,6 +41,10 @@ pub fn obstacle(instance: &Instance, options: &CheckOptions) -> Option<&'static 
         && options.injected_bug != InjectedBug::NobodyReadsBudgets
     {
         Some("an `always` property reads the untyped system, which has the fault budgets")
+    } else if instance.depends_on_budgets()
+        && options.injected_bug != InjectedBug::NobodyReadsBudgets
+    {
+        Some("a condition at quiescence depends on the fault budgets")
     } else {
         None
     }

@@ -60,7 +60,7 @@ pub enum Condition {
 pub struct Evaluation {
     pub is_true: bool,
     pub has_read_clock: bool,
-    /// Whether the condition is an `always` property that has had access to the fault budgets.
+    /// Whether the condition has had access to the fault budgets.
     pub may_have_read_budgets: bool,
 }
 

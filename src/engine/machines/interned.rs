@@ -185,10 +185,12 @@ impl Interned {
     /// Evaluates a condition. If that reads a clock at the horizon, this finds out whether it has
     /// another result at later times.
     fn ask(&self, condition: Condition, system: &System) -> bool {
+        let system = &*system.for_properties();
         let Evaluation { is_true, has_read_clock, may_have_read_budgets } =
             self.evaluate(condition, system);
-        if may_have_read_budgets && !self.reads_budgets.load(Relaxed) {
-            self.reads_budgets.store(true, Relaxed);
+        // A repetition would make the condition's messages again.
+        if may_have_read_budgets && !notes::is_recording() {
+            self.note_read_budgets(condition, system, is_true);
         }
         if has_read_clock {
             self.clock.read();
@@ -202,6 +204,17 @@ impl Interned {
             }
         }
         is_true
+    }
+
+    /// Notes what a search must know about a condition that has had access to the budgets.
+    fn note_read_budgets(&self, condition: Condition, system: &System, is_true: bool) {
+        let (Condition::Holds(index) | Condition::IsOwed(index)) = condition;
+        let kind = self.definition.properties[index].kind;
+        if kind == Kind::System && !self.reads_budgets.load(Relaxed) {
+            self.reads_budgets.store(true, Relaxed);
+        }
+        let result = |other: &System| catch(|| self.evaluate(condition, other).is_true);
+        system.test_other_budgets(kind, &|other| result(other) != Ok(is_true));
     }
 
     /// Passes events to the monitors, and returns the first property that one saw violated.

@@ -73,7 +73,7 @@ impl Live {
     }
 
     fn ask(&self, condition: Condition, system: &System) -> bool {
-        let nodes = &**self.nodes.borrow();
+        let (nodes, system) = (&**self.nodes.borrow(), &*system.for_properties());
         let states = |node, _| nodes.state(node).map(|state| state as &dyn Any);
         let result = self.inner.handlers.evaluate(condition, &self.inner.values, system, &states);
         if result.has_read_clock {

@@ -223,8 +223,7 @@ impl<P: Protocol> Handlers for Typed<P> {
             }
             _ => unreachable!("no other property is one of states"),
         });
-        let may_have_read_budgets =
-            system.is_dereferenced() && matches!(property, Property::Always(..));
+        let may_have_read_budgets = system.is_dereferenced();
         Evaluation { is_true, has_read_clock: system.has_read_clock(), may_have_read_budgets }
     }
 

@@ -76,11 +76,16 @@ fn with_whole_runs(
     search: Search<'_>,
 ) -> SearchResult {
     let has_whole_runs = instance.wants_answers() || instance.liveness().next().is_some();
-    if !covering.has_standing || !has_whole_runs {
+    // The covering search loses and duplicates no repeatable message.
+    let lacks_faults = instance.sees_idle_link_faults();
+    if !covering.has_standing || !has_whole_runs && !lacks_faults {
         return covering;
     }
-    // The quiescent states are judged already.
-    let whole_runs = Instance::clone(instance).without_quiescent_properties();
+    let whole_runs = match lacks_faults {
+        true => Instance::clone(instance),
+        // The quiescent states are judged already.
+        false => Instance::clone(instance).without_quiescent_properties(),
+    };
     let SearchResult { verdict, states, transitions, trace, cycle, seconds, .. } =
         bounded(&Arc::new(whole_runs), options, search);
     let liveness =

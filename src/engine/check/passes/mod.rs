@@ -69,7 +69,10 @@ fn exact(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) ->
         found = decided_together(found, instance, options, search);
     }
     if found.needs_counted_copies(instance) {
-        let counted = Space::for_liveness(instance);
+        let counted = match instance.sees_idle_link_faults() {
+            true => Space::with(instance, Resends::Counted),
+            false => Space::for_liveness(instance),
+        };
         let second = search(&counted, options).with_resends_in_mind(&counted);
         found = found.with_liveness(second, instance.settings().resends);
     }
@@ -126,10 +129,11 @@ fn decided_together(
 
 impl SearchResult {
     /// Whether the liveness properties are still to be judged, because messages are repeatable.
+    /// So are conditions on the budgets, since no repeatable message is lost or duplicated.
     fn needs_counted_copies(&self, instance: &Instance) -> bool {
         self.has_standing
             && self.verdict == CheckOutcome::Holds
-            && instance.liveness().next().is_some()
+            && (instance.liveness().next().is_some() || instance.sees_idle_link_faults())
     }
 
     /// Adds what a second search with counted copies found out about the liveness properties.

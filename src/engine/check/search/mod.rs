@@ -160,6 +160,10 @@ fn search_once(
         watch,
     };
     let levels = search.run(options);
+    // All processes must make the same further searches.
+    if scale.all(shared.instance.depends_on_budgets()).contains(&true) {
+        shared.instance.note_dependence_on_budgets();
+    }
     let has_dropped = search.proof.has_dropped;
     if options.fingerprints && matches!(levels, Levels::Violating(_)) {
         return (None, has_dropped);

@@ -5,6 +5,7 @@ use crate::world::base::{Cause, Finding, Kind, WELL_FORMED};
 use crate::world::quiescence::{
     EXTRA_MESSAGES_MAX, EXTRA_MESSAGES_USUAL, NotQuiescent, Point, ROUNDS_TO_SETTLE, Restless,
 };
+use crate::world::settings::Budgets;
 use crate::world::state::World;
 use crate::world::system::{Client, needs_later_horizon};
 
@@ -107,6 +108,15 @@ impl Evaluator {
         };
         if self.goes_on(world) {
             return AtQuiescence::GoesOn;
+        }
+        if world.system.budgets() != Budgets::default() && !self.instance.depends_on_budgets() {
+            // Worlds that differ only in their budgets then share their runs.
+            let mut spent = world.clone();
+            spent.system.set_budgets(Budgets::default());
+            let result = self.rest(&spent);
+            if !self.instance.depends_on_budgets() {
+                return result;
+            }
         }
         match self.rest_with_stopped_clocks(world, first) {
             AtQuiescence::Breaks(_) if world.system.may_depend_on_time() => {

@@ -420,7 +420,7 @@ impl<I: Interpreter> Settling<I> {
         digest_of(&(&system.nodes, &system.clients, pending))
     }
 
-    /// Begins a run, and ends all faults: empties the budgets, heals the partition if it may end
+    /// Begins a run, and ends all faults: forfeits the budgets, heals the partition if it may end
     /// now, and restarts or resumes every node that can.
     fn recover(&mut self) {
         self.scheduler.reset();

@@ -43,12 +43,13 @@ pub struct Calls {
     patience: Vec<Option<Interval>>,
 }
 
-/// The monitors, and the violation that one saw.
+/// The monitors, the violation that one saw, and the forfeited budgets.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Ghosts {
     monitors: Monitors,
     broken: Option<(&'static str, String)>,
     cause: Cause,
+    forfeited: Option<Arc<Budgets>>,
 }
 
 /// A node, its timers and its pause, and when its messages set out.
@@ -94,7 +95,8 @@ impl World {
             }),
             Part::Ghosts => {
                 let (monitors, broken) = (system.monitors, system.broken.clone());
-                Component::Ghosts(Ghosts { monitors, broken, cause: system.cause.clone() })
+                let (cause, forfeited) = (system.cause.clone(), system.forfeited.clone());
+                Component::Ghosts(Ghosts { monitors, broken, cause, forfeited })
             }
             Part::Node(me) => Component::Node(Place {
                 node: system.nodes[me.index()],
@@ -123,8 +125,9 @@ impl World {
                 system.history = Arc::clone(&calls.history);
                 waiting.patience.clone_from(&calls.patience);
             }
-            Component::Ghosts(Ghosts { monitors, broken, cause }) => {
+            Component::Ghosts(Ghosts { monitors, broken, cause, forfeited }) => {
                 system.cause.clone_from(cause);
+                system.forfeited.clone_from(forfeited);
                 (system.monitors, system.broken) = (*monitors, broken.clone());
             }
             Component::Node(place) => {
@@ -163,6 +166,7 @@ impl World {
                 ours.monitors == theirs.monitors
                     && ours.broken == theirs.broken
                     && ours.cause == theirs.cause
+                    && ours.forfeited == theirs.forfeited
             }
             Part::Node(me) => {
                 ours.nodes[me.index()] == theirs.nodes[me.index()]
@@ -308,9 +312,9 @@ impl Component {
 
     /// The monitors without the reason of a violation; `None` for other parts.
     pub fn without_reason(&self) -> Option<Component> {
-        let Component::Ghosts(Ghosts { monitors, broken, cause }) = self else { return None };
-        let broken = broken.as_ref().map(|(property, _)| (*property, String::new()));
-        Some(Component::Ghosts(Ghosts { monitors: *monitors, broken, cause: cause.clone() }))
+        let Component::Ghosts(ghosts) = self else { return None };
+        let broken = ghosts.broken.as_ref().map(|(property, _)| (*property, String::new()));
+        Some(Component::Ghosts(Ghosts { broken, ..ghosts.clone() }))
     }
 
     /// The monitors, if this component is `Component::Ghosts`.
@@ -370,8 +374,9 @@ impl Component {
             Component::Left(budgets, named) => (budgets, named).hash(&mut hasher),
             Component::Now(now) => now.hash(&mut hasher),
             Component::Calls(calls) => calls.feed(machine, &mut hasher),
-            Component::Ghosts(Ghosts { monitors, broken, cause }) => {
+            Component::Ghosts(Ghosts { monitors, broken, cause, forfeited }) => {
                 (machine.digest_of(*monitors), broken, cause).hash(&mut hasher);
+                forfeited.iter().for_each(|budgets| budgets.hash(&mut hasher));
             }
             Component::Node(Place { node, overwritten, timers, pause, departures }) => {
                 let Node { status, state, durable, unsynced, offset, shutdown, incarnation } = node;

@@ -5,7 +5,7 @@
 use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Layers, NodeId};
 use crate::world::base::Timer;
-use crate::world::settings::{Budget, Budgets, NamedBudgets};
+use crate::world::settings::{Budget, Budgets};
 use crate::world::step::{Refused, TransitionKind};
 
 use super::System;
@@ -75,13 +75,6 @@ impl System {
         };
         self.named_left = self.named_left.after([fault]).ok_or_else(none)?;
         Ok(())
-    }
-
-    /// Empties all budgets.
-    #[doc(hidden)]
-    pub fn end_faults(&mut self) {
-        self.set_budgets(Budgets::default());
-        self.named_left = NamedBudgets::default();
     }
 }
 

@@ -140,10 +140,14 @@ impl System {
     }
 
     /// Clears the budgets `torn` and `lost_saves` in a world with files, once no crash is left.
-    /// They are of no use then, and would only tell equal states apart.
+    /// They are of no use then, and would only tell equal states apart, unless a property sees
+    /// them.
     pub(super) fn drop_useless_budgets(&mut self) {
         self.seen.note(Part::Left);
-        if self.instance.layers().files.is_some() && self.budgets().crashes == 0 {
+        if self.instance.layers().files.is_some()
+            && self.budgets().crashes == 0
+            && !self.instance.shows_budgets()
+        {
             self.set_budgets(Budgets { torn: 0, lost_saves: 0, ..self.budgets() });
         }
     }

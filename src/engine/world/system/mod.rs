@@ -33,6 +33,7 @@ mod read_set;
 pub mod second_judge;
 mod steps;
 mod targets;
+mod visible_budgets;
 
 pub use annotations::Exclusion;
 pub(crate) use final_calls::FinalResult;
@@ -58,7 +59,7 @@ use crate::world::base::panics::catch;
 use crate::world::base::{
     Cause, Disk, Finding, Kind, Limit, Monitors, Op, Partition, Ret, State, WELL_FORMED,
 };
-use crate::world::settings::{NamedBudgets, Settings};
+use crate::world::settings::{Budgets, NamedBudgets, Settings};
 use crate::world::step::{CrashPoint, Event};
 
 /// Whether a node is running, paused, crashed or yet to join.
@@ -195,6 +196,9 @@ pub struct System {
     pub left: Faults,
     /// What is left of the budgets of the named faults. It belongs to the same part as `left`.
     pub(crate) named_left: NamedBudgets,
+    /// The budgets that were left when the faults ended, if there were any and a property can see
+    /// them. They belong to the same part as the monitors.
+    pub(crate) forfeited: Option<Arc<Budgets>>,
     /// Ticks since the start, up to the horizon. [`System::clock`] goes on after that.
     pub now: u32,
     /// Ticks since the horizon, and so 0 before it. It is no part of the state.
@@ -270,6 +274,7 @@ impl System {
             partition: None,
             left: instance.budgets().into(),
             named_left: NamedBudgets::default(),
+            forfeited: None,
             now: 0,
             overtime: 0,
             history: Arc::new(Record::new(instance.history)),
@@ -425,6 +430,7 @@ impl PartialEq for System {
             && self.partition == other.partition
             && self.budgets() == other.budgets()
             && self.named_left == other.named_left
+            && self.forfeited == other.forfeited
             && self.now == other.now
             && self.history == other.history
             && self.monitors == other.monitors
@@ -450,6 +456,7 @@ impl Hash for System {
         for save in &self.overwritten {
             save.hash(hasher);
         }
+        self.forfeited.iter().for_each(|budgets| budgets.hash(hasher));
     }
 }
 
@@ -484,4 +491,6 @@ pub struct Annotations {
     /// Whether a step has called `Context::left`, although the scenario has no stopwatches. No
     /// property then says anything about the code that depends on the result.
     pub lacks_stopwatches: Arc<AtomicBool>,
+    /// Whether a condition has had another result with other budgets.
+    pub depends_on_budgets: Arc<AtomicBool>,
 }

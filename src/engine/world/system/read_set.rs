@@ -19,7 +19,7 @@ pub enum Part {
     Now,
     /// The clients, when each may cancel its call, and the history.
     Calls,
-    /// The monitors, and the violation that one saw.
+    /// The monitors, the violation that one saw, and the forfeited budgets.
     Ghosts,
     /// A node: its state, disk, clock, timers and pause, and when its messages set out.
     Node(NodeId),

@@ -9,6 +9,7 @@
 //!   the scheduler are looked up. If an earlier run has gone on from there to a quiescent state in
 //!   which all properties hold, this run would take the same steps, so it stops. The world is also
 //!   looked up before the first round: many states differ only in their budgets, or in a pause.
+//!   Once a condition depends on the budgets, runs with different budgets share nothing.
 //!
 //! In an *idle* round, which has changed no state yet, two such runs may still end at different
 //! times, because they have seen different no-ops. So these points are shared only if no state ever
@@ -27,7 +28,7 @@ use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{
-    Client, Component, Interpreter, Part, Point, Scheduler, Settling, Transition, World,
+    Client, Component, DigestMap, Interpreter, Part, Point, Scheduler, Settling, Transition, World,
 };
 
 use steps::CachedSteps;
@@ -50,6 +51,9 @@ pub struct Quiescence {
     ids: Vec<Memo<ValueId, ValueId>>,
     /// By the id of the calls, whether a client goes on, if they alone tell that.
     has_calls_ahead: Memo<ValueId, bool>,
+    /// By the search's ids of the monitors and the budgets, the cache's id of the monitors with
+    /// these budgets as the forfeited ones.
+    with_forfeited: DigestMap<[ValueId; 2], ValueId>,
     /// A copy of [`SharingRuns::clients`], to read while the run has borrowed those.
     clients: Vec<Client>,
     /// Whether its runs only have to become quiescent, for a final call, and are not judged.
@@ -105,8 +109,15 @@ impl Quiescence {
             remaining: None,
         };
         let settling = Settling::new(world, runs);
-        let (has_calls_ahead, clients) = Default::default();
-        Quiescence { settling, ids, has_calls_ahead, clients, is_before_final_call: false }
+        let (has_calls_ahead, with_forfeited, clients) = Default::default();
+        Quiescence {
+            settling,
+            ids,
+            has_calls_ahead,
+            with_forfeited,
+            clients,
+            is_before_final_call: false,
+        }
     }
 
     /// Starts with empty caches, for the runs that a final call waits for.
@@ -141,7 +152,26 @@ impl Quiescence {
             let system = &self.settling.world.system;
             memoize(&mut self.has_calls_ahead, calls, || system.has_calls_ahead());
         }
-        checker.goes_on(&self.settling.world) || self.run(tables, state)
+        if checker.goes_on(&self.settling.world) {
+            true
+        } else if tables.shared.instance.depends_on_budgets() {
+            self.load_forfeited(tables, &state.parts);
+            self.run(tables, state)
+        } else {
+            self.run(tables, state) && !tables.shared.instance.depends_on_budgets()
+        }
+    }
+
+    /// Lets the conditions see the budgets of a state whose parts are loaded.
+    fn load_forfeited(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) {
+        let Settling { world, interpreter: SharingRuns { steps, .. }, .. } = &mut self.settling;
+        let key = [Part::Ghosts, Part::Left].map(|part| parts[part.index()]);
+        let id = *self.with_forfeited.entry(key).or_insert_with(|| {
+            let mut calm = tables.world(parts, &[]);
+            calm.system.end_faults();
+            steps.intern(Part::Ghosts, calm.component(Part::Ghosts))
+        });
+        steps.load(world, Part::Ghosts, id);
     }
 
     /// Runs the rounds from a state whose parts are loaded. Returns whether they end well.
