@@ -2,10 +2,12 @@
 //! traces, forgets a declaration, makes its world too large, and runs it on madsim.
 
 mod cache;
+mod lock;
 
 use seedbed::report::regressions::TestEffect;
 use seedbed::run::Runner;
 use seedbed::scenario::AnyScenario;
+use seedbed::simulate::Campaign;
 use seedbed::testing::{Suite, TestOptions, Verdict};
 use seedbed::trace::Trace;
 
@@ -85,6 +87,9 @@ fn a_reading_without_stopwatches_is_vacuous() {
         let Verdict::Vacuous(reason) = &report.verdict else { panic!("{report}") };
         assert!(reason.contains("`.stopwatches()`"), "{reason}");
     }
+    let seeds = AnyScenario::from(alone.clone()).run_campaign(&Campaign::of_seeds(0..5));
+    let seeds = seeds.expect("it can be simulated").to_string();
+    assert!(seeds.lines().next().is_some_and(|it| it.contains(", vacuous")), "{seeds}");
     alone.stopwatches().check().assert_holds();
 }
 

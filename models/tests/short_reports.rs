@@ -65,6 +65,11 @@ fn an_incomplete_check_names_flags_that_complete_it() {
         assert!(stopped.ends_with(" lease-lock/unfenced --max-transitions 300000\n"), "{stopped}");
     }
     printed("check lease-lock/unfenced --max-transitions 300000", 0);
+    let after_dashes = printed("check --max-transitions 10 -- abd/lossy", 3);
+    assert!(
+        after_dashes.ends_with(" check --max-transitions 100 -- abd/lossy\n"),
+        "{after_dashes}"
+    );
 }
 
 #[test]

@@ -71,7 +71,9 @@ impl Remedies {
             }
         }
         let (flag, value) = self.further.or(self.smaller)?;
+        let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+        words.splice(end..end, [flag.to_owned(), value]);
         let words = Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ");
-        Some(format!("{} {words} {flag} {value}", program()))
+        Some(format!("{} {words}", program()))
     }
 }

@@ -3,8 +3,20 @@
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
 use crate::trace::adapted::Adapted;
+use crate::world::Settings;
 
 use super::Unsupported;
+
+/// Each function copies some bounds on time from one world to another. A protocol's timeouts and
+/// leases are chosen for these bounds.
+const BOUNDS: [fn(&Settings, &mut Settings); 6] = [
+    |from, to| (to.clocks, to.drift, to.delay) = (from.clocks, from.drift, from.delay),
+    |from, to| to.pause = from.pause,
+    |from, to| to.patience = from.patience,
+    |from, to| (to.skew, to.jump, to.horizon) = (from.skew, from.jump, from.horizon),
+    |from, to| to.shortest_partition = from.shortest_partition,
+    |from, to| to.bandwidth = from.bandwidth,
+];
 
 /// The protocol in the name of a scenario: `lock` of `lock/fenced`, and of `lock@linearizable`.
 fn protocol_of(name: &str) -> &str {
@@ -29,6 +41,33 @@ impl AnyScenario {
         let run = if may_have_other_times(&run) { run.retimed(file) } else { run };
         let is_outdated = run.change.as_ref().is_some_and(|change| change.is_all);
         if is_outdated { Err(Unsupported::Outdated) } else { Ok(run) }
+    }
+
+    /// A kept trace with the bounds on time that this scenario has changed since. It keeps its size
+    /// and its budgets, which its steps need.
+    pub(crate) fn with_current_bounds(&self, file: &Trace) -> Trace {
+        let mut current = file.clone();
+        let Some(owner) = file.test.as_ref().filter(|_| !file.lacks_clocks()) else {
+            return current;
+        };
+        // A campaign also runs seeds of the small world.
+        let has_delay_of = |world: &Settings| world.delay == file.settings.delay;
+        let is_large =
+            file.seed.is_some() && (has_delay_of(&owner.large) || !has_delay_of(&owner.small));
+        let (before, now) = match is_large {
+            true => (&owner.large, self.large_settings()),
+            false => (&owner.small, self.small_settings()),
+        };
+        for copy in BOUNDS {
+            let updated = |world: &Settings| world.with(|it| copy(&now, it));
+            let own = current.hosted.as_ref().unwrap_or(&current.settings);
+            // A bound on a fault that the trace lacks would be refused.
+            if updated(before) != *before && self.effective_settings(&updated(own)).is_ok() {
+                current.settings = updated(&current.settings);
+                current.hosted = current.hosted.as_ref().map(updated);
+            }
+        }
+        current
     }
 
     /// Reads a regression trace, and searches its neighbourhood for its violation. A changed time

@@ -279,7 +279,7 @@ impl AnyScenario {
 
     /// The result of [`reproduce`](Self::reproduce), for the run that a trace has become.
     fn violation_in(run: &Adapted, file: &Trace) -> Result<Option<Trace>, Unsupported> {
-        let violation = run.replay(file.violation.as_ref())?.violation;
+        let violation = run.violation(file)?.cloned();
         if violation.is_none() && run.kept.is_little() {
             return Err(Unsupported::Outdated);
         }

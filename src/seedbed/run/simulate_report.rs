@@ -336,7 +336,8 @@ impl SimulationReport {
             *skipping.entry(&skipped.property).or_default() += skipped.runs;
         }
         let skipped = skipping.iter().map(|(name, runs)| format!(", {runs} skipped \"{name}\""));
-        let others = undecided + &String::from_iter(skipped);
+        let vacuous = if self.vacuous.is_some() { ", vacuous" } else { "" };
+        let others = undecided + &String::from_iter(skipped) + vacuous;
         writeln!(f, "{scenario}: {failed} of {runs} failed{others}{agreement}{settings}")?;
         if failed == 0 && *agreement == Agreement::AsExpected && !self.properties.is_empty() {
             writeln!(f, "  what holds in these runs: {}", quoted(&self.properties))?;

@@ -36,8 +36,10 @@ impl TestScenarios<'_> {
         };
         let renamed = |(scenario, fit): (&AnyScenario, Fit)| {
             let (name, test) = (scenario.name.clone(), self.owner(scenario));
-            let trace =
-                with_current_calls(scenario, Trace { scenario: name, test, ..file.clone() });
+            let trace = with_current_calls(
+                scenario,
+                Trace { scenario: name, test, ..scenario.with_current_bounds(&file) },
+            );
             Some((with_accepted_omissions(scenario, trace)?, fit))
         };
         match chosen.and_then(renamed) {

@@ -8,6 +8,7 @@
 //! 2. `Adapted::retimed` searches for other times of the steps.
 //! 3. `Adapted::searched` model-checks the runs that branch off from the result.
 
+use std::cell::OnceCell;
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
@@ -55,7 +56,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// A call of a saved trace that now goes to another node, or has another of the trace's operations.
+/// A call of a saved trace that now goes to another node, or has another operation.
 pub(crate) struct ChangedCall {
     pub(crate) was: String,
     pub(crate) is: String,
@@ -80,6 +81,8 @@ pub(crate) struct Adapted {
     /// The index of the first saved tick before which a timer expires that the trace lacks.
     pub(crate) blocked_tick: Option<usize>,
     counterparts: Counterparts,
+    /// The violation of the run, once it has been replayed.
+    violation: OnceCell<Option<Finding>>,
 }
 
 impl Adapted {
@@ -95,7 +98,7 @@ impl Adapted {
         let recorded = file.violation.as_ref();
         // The recorded violation is best, and any other is better than none.
         let rank = |attempt: &Adapted| {
-            let found = attempt.replay(recorded).ok()?.violation?;
+            let found = attempt.violation(file).ok()??;
             Some(recorded.is_some_and(|recorded| recorded.property == found.property))
         };
         let [direct, around] = [false, true].map(|detours| {
@@ -103,7 +106,9 @@ impl Adapted {
             let blocked_tick = alignment::first_blocked_tick(&instance, &file.trace, &run);
             Adapted { blocked_tick, ..Adapted::aligned(&instance, file, &run, counterparts) }
         });
-        let rank = |attempt: &Adapted| (rank(attempt), !attempt.kept.is_little());
+        let are_same = (&direct.actions, direct.cycle) == (&around.actions, around.cycle);
+        let rank =
+            |attempt: &Adapted| ((!are_same).then(|| rank(attempt)), !attempt.kept.is_little());
         if rank(&direct) >= rank(&around) { direct } else { around }
     }
 
@@ -118,6 +123,7 @@ impl Adapted {
             omitted: Vec::new(),
             blocked_tick: None,
             counterparts: Counterparts::of(&file.trace),
+            violation: OnceCell::new(),
         }
     }
 
@@ -145,7 +151,12 @@ impl Adapted {
             let is_omitted =
                 action.is_none_or(|it| saved::injects_fault(was) && it.faults.is_empty());
             adapted.omitted.extend((is_omitted && saved::is_stimulus(was)).then_some(step));
-            if let Some(is) = is.clone().filter(|is| adapted.counterparts.is_other_call(was, is)) {
+            let is_other = |is: &String| {
+                adapted.counterparts.is_other_call(was, is, || {
+                    alignment::lacks_next_message(&file.trace, run, step)
+                })
+            };
+            if let Some(is) = is.clone().filter(is_other) {
                 adapted.changed_call.get_or_insert(ChangedCall { was: was.clone(), is });
             }
             let has_text = is.as_ref() == Some(was)
@@ -170,13 +181,17 @@ impl Adapted {
         let may_differ =
             self.instance.timed() || !self.omitted.is_empty() || self.changed_call.is_some();
         let recorded = file.violation.as_ref().filter(|_| may_differ && !file.lacks_clocks())?;
-        let is_missed = self.replay(Some(recorded)).is_ok_and(|run| run.violation.is_none());
+        let is_missed = matches!(self.violation(file), Ok(None));
         is_missed.then(|| self.instance.current_property(&recorded.property))
     }
 
-    /// The property that this run violates.
-    fn violated(&self, file: &Trace) -> Option<String> {
-        Some(self.replay(file.violation.as_ref()).ok()?.violation?.property)
+    /// The violation of this run, which was read from `file`.
+    pub(crate) fn violation(&self, file: &Trace) -> Result<Option<&Finding>, BadTrace> {
+        if let Some(known) = self.violation.get() {
+            return Ok(known.as_ref());
+        }
+        let found = self.replay(file.violation.as_ref())?.violation;
+        Ok(self.violation.get_or_init(|| found).as_ref())
     }
 
     /// The run with other times, if it then has the saved violation, or omits fewer steps.
@@ -190,9 +205,9 @@ impl Adapted {
             if other.actions == best.actions && loss(&other) >= loss(&best) {
                 continue;
             }
-            match other.violated(file) {
-                Some(violated) if violated == property => return other,
-                None if loss(&other) < loss(&best) => {
+            match other.violation(file) {
+                Ok(Some(found)) if found.property == property => return other,
+                Ok(None) if loss(&other) < loss(&best) => {
                     best = Adapted { blocked_tick: best.blocked_tick, ..other };
                 }
                 _ => {}
@@ -210,8 +225,10 @@ impl Adapted {
         let found = neighbourhood::search(world, &self.actions, property);
         let Some(Branch { actions, cycle }) = found else { return self };
         let run = replay_recorded(&self.instance, &actions, file.violation.as_ref(), cycle);
-        let is_confirmed = run.is_ok_and(|run| run.violation.is_some());
-        if is_confirmed { Adapted { actions, cycle, ..self } } else { self }
+        match run.map(|run| run.violation) {
+            Ok(found @ Some(_)) => Adapted { actions, cycle, violation: found.into(), ..self },
+            _ => self,
+        }
     }
 
     /// Whether the trace that was saved in `file` can be one of this world's protocol, if its name
@@ -220,7 +237,7 @@ impl Adapted {
     pub(crate) fn resembles(&self, file: &Trace) -> bool {
         let recorded = file.violation.as_ref();
         let has_property = has_violated_property(&self.instance, file);
-        let violates = || self.replay(recorded).is_ok_and(|run| run.violation.is_some());
+        let violates = || matches!(self.violation(file), Ok(Some(_)));
         if self.change.is_none() {
             // Every protocol has a start, and the same steps may violate a renamed property.
             let is_only_start = recorded.is_some() && self.actions.len() == 1;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::world::{Draws, Instance, Transition, TransitionKind, World};
 
 use super::counterpart::Counterparts;
-use super::saved::{self, Outline};
+use super::saved::{self, Frame, Outline};
 use super::substitute::{self, detour, overdue};
 
 /// How many steps the search for detours may take.
@@ -57,6 +57,18 @@ pub(super) fn greedy(
     }
     counterparts.accepts_new_names = false;
     (run, counterparts)
+}
+
+/// Whether a run leaves out the first saved delivery from a node after the call at that node which
+/// is the saved step with the index `call`.
+pub(super) fn lacks_next_message(trace: &[String], run: &Alignment, call: usize) -> bool {
+    let callee = saved::callee(&trace[call]);
+    let is_from_callee = |step: &usize| {
+        let frame = Outline::parse(&trace[*step]).map(|it| it.frame);
+        matches!(frame, Some(Frame::Deliver(from, _)) if Some(from) == callee)
+    };
+    let next = (call..trace.len()).find(is_from_callee);
+    next.is_some() && run.iter().all(|it| it.step != next)
 }
 
 /// The first saved tick that can't pass in a run, because a timer is due that never fires in the

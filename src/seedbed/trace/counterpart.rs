@@ -38,11 +38,13 @@ impl Counterparts {
         self.successors.extend(old.zip(new));
     }
 
-    /// Whether two steps are different calls. An operation with a new name was only renamed.
-    pub fn is_other_call(&self, was: &str, is: &str) -> bool {
+    /// Whether two steps are different calls. An operation with a new name was only renamed,
+    /// unless it `acts_otherwise`.
+    pub fn is_other_call(&self, was: &str, is: &str, acts_otherwise: impl Fn() -> bool) -> bool {
         let [Some(old_node), Some(new_node)] = [was, is].map(saved::callee) else { return false };
         let [old, new] = [was, is].map(|step| Outline::parse(step)?.name);
-        old_node != new_node || old != new && new.is_some_and(|it| self.names.contains(&it))
+        old_node != new_node
+            || old != new && (new.is_some_and(|it| self.names.contains(&it)) || acts_otherwise())
     }
 
     /// The enabled action that a saved step has become.

@@ -85,7 +85,11 @@ pub(crate) fn replay_steps(
 ) -> Result<ReplayedRun, BadTrace> {
     let (start, path) = followed(instance, trace)?;
     let evaluator = Evaluator::new(instance);
-    let violation = path.iter().find_map(|(world, _)| evaluator.examine(world));
+    // A run to quiescence that reaches its limit takes long, and the next states would repeat it.
+    let violation = path.iter().find_map(|(world, next)| match next {
+        Some(_) if evaluator.doubt().is_some() => evaluator.so_far(world),
+        _ => evaluator.examine(world),
+    });
     Ok(ReplayedRun { start, path, violation, cycle: None })
 }
 

@@ -6,6 +6,9 @@
 //! So this is a beam search over the saved steps, in their order. Before each step, time may pass,
 //! and the events happen that become due meanwhile. A step may also be left out. Each deviation
 //! from the trace has a cost, and the cheapest runs go on to the next step.
+//!
+//! The beam finds no long wait at which no saved timer hints, such as one for a deadline on a
+//! clock. So a second search postpones all steps from one on, by ever longer delays.
 
 use std::collections::HashSet;
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -26,6 +29,9 @@ use super::substitute::overdue;
 /// The number of transitions that the saved steps share. Even without a share, each step is tried
 /// at its saved time.
 const TRANSITIONS_MAX: usize = 12_000;
+
+/// The number of transitions of the runs with postponed steps.
+const POSTPONED_MAX: usize = 4_000;
 
 /// The most runs that go on to the next step.
 const BEAM_WIDTH: usize = 32;
@@ -114,9 +120,12 @@ pub(super) fn search(
     let (evaluator, tree) = (Evaluator::new(instance), vec![(start, None)]);
     let mut search = Search { instance, counterparts, evaluator, property, tree, limit: 0 };
     let start = Run { world, last: 0, time: 0, saved_time: 0, cost: 0, omitted_stimuli: 0 };
-    let ends = match search.follow(start, &steps, time) {
+    let ends = match search.follow(start.clone(), &steps, time) {
         Break(Violating(last)) => vec![last],
-        Continue(ends) => ends,
+        Continue(ends) => match search.postpone(start, &steps) {
+            Break(Violating(last)) => vec![last],
+            Continue(()) => ends,
+        },
     };
     ends.into_iter().map(|last| with_saved_ticks(search.run_to(last), trace)).collect()
 }
@@ -153,6 +162,66 @@ impl Search<'_> {
         }
         ends.truncate(RESULTS_MAX);
         Continue(ends)
+    }
+
+    /// Follows the steps at their saved times, but with one long wait before a call, a timer or a
+    /// fault. The shortest waits come first.
+    fn postpone(&mut self, mut run: Run, steps: &[Step<'_>]) -> ControlFlow<Violating> {
+        if !self.instance.timed() {
+            return Continue(());
+        }
+        self.limit = self.tree.len() + POSTPONED_MAX;
+        let mut waiting = Vec::new();
+        for (place, step) in steps.iter().enumerate() {
+            waiting.extend(saved::is_stimulus(step.words).then(|| (run.clone(), place)));
+            run = self.take_on_time(run, &steps[place..])?;
+        }
+        let mut ticks = u64::from(self.instance.ticks(1));
+        while ticks < DELAY_MAX && self.tree.len() < self.limit {
+            for (before, place) in std::mem::take(&mut waiting) {
+                let mut run = self.wait(before.clone(), ticks, &steps[place..])?;
+                if self.state_of(&run) == self.state_of(&before) {
+                    continue;
+                }
+                waiting.push((run.clone(), place));
+                for later in place..steps.len() {
+                    run = self.take_on_time(run, &steps[later..])?;
+                }
+            }
+            ticks += ticks.div_ceil(3);
+        }
+        Continue(())
+    }
+
+    /// Takes the first of the `remaining` steps at its saved distance from the last one, or leaves
+    /// it out.
+    fn take_on_time(&mut self, run: Run, remaining: &[Step<'_>]) -> ControlFlow<Violating, Run> {
+        let step = &remaining[0];
+        let ticks = step.time - run.saved_time;
+        let run = Run { saved_time: step.time, ..self.wait(run, ticks, remaining)? };
+        let has_budget = self.tree.len() < self.limit;
+        match has_budget.then(|| self.counterparts.find(&run.world, step.words)).flatten() {
+            Some(action) => Continue(self.take(&run, action, Some(step.index))?.unwrap_or(run)),
+            None => Continue(run),
+        }
+    }
+
+    /// Lets some ticks pass, with the events that become overdue meanwhile.
+    fn wait(
+        &mut self,
+        mut run: Run,
+        ticks: u64,
+        remaining: &[Step<'_>],
+    ) -> ControlFlow<Violating, Run> {
+        let end = run.time + ticks;
+        while run.time < end
+            && self.tree.len() < self.limit
+            && let Some(action) = self.while_waiting(&run.world, end - run.time, true, remaining)
+            && let Some(next) = self.take(&run, action, None)?
+        {
+            run = next;
+        }
+        Continue(run)
     }
 
     /// The cheapest runs with distinct futures.

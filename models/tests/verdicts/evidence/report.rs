@@ -27,7 +27,8 @@ fn introduction() -> String {
 A *claim* is one fault that a row of [the protocols' tables](../models/README.md) survives.
 
 - *proved*: the scenario holds in every interleaving of its small configuration, with this fault
-  alone, as in a cell of the [guarantee matrix](guarantees.md).
+  alone, as in a cell of the [guarantee matrix](guarantees.md). So the links are FIFO unless the
+  fault is reordering, and the scenario's coverage points are not required.
 - *proved with its other faults*: the small configuration keeps all of its faults, because the bug
   needs several.
 - *sampled*: seeds of the large configuration, with this fault alone, violate nothing. The small

@@ -64,6 +64,7 @@ pub(crate) fn replay(
     // A test also keeps the failure of a variant that violates another property than its own.
     let is_past_bug = expected.is_none() || file.test.is_some() && recorded.as_deref() != expected;
     if is_past_bug {
+        let file = &scenario.with_current_bounds(file);
         let (again, run) = scenario.reproduce_kept(file)?;
         let outcome = match again.filter(|again| property(&again.violation).as_deref() != expected)
         {
