@@ -3,6 +3,7 @@
 mod afterwards;
 mod assumptions;
 mod brute_force;
+mod budgets;
 mod caveats;
 mod chance;
 mod choices;

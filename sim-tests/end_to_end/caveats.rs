@@ -73,4 +73,5 @@ fn a_setting_that_weakens_a_pass_is_named() {
     assert_note(relay().steady_servers().pauses(1), "the servers are steady");
     let final_calls = relay().final_calls(|node| (node == NodeId(1)).then_some(()));
     assert_note(final_calls.schedule(|it| it.final_phase(false)), "no final call is made");
+    assert_note(relay().final_calls(|_| None), "lists no call for any node");
 }

@@ -91,7 +91,7 @@ fn a_pass_says_whether_it_has_tried_only_one_schedule() {
     assert!(report.to_string().contains(ONE_SCHEDULE), "{report}");
     let report = scenario.model_check(&scenario.small_settings(), options).unwrap().to_string();
     assert!(
-        report.lines().next().unwrap().contains("holds, livelocks are not ruled out"),
+        report.lines().next().unwrap().contains("holds, as expected; not checked for livelocks"),
         "{report}"
     );
 }

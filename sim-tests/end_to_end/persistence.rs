@@ -141,7 +141,7 @@ fn seeds_say_what_they_could_not_decide() {
     assert_eq!(endless.agreement, Agreement::AsExpected);
     let flapping = seeds(&converging(Flaw::Forgets, true));
     assert_eq!((flapping.agreement, flapping.undecided.len()), (Agreement::Undecided, 20));
-    assert!(flapping.undecided[0].1.contains("no state repeats"), "{flapping}");
+    assert!(flapping.undecided[0].1.contains("n0.turn from"), "{flapping}");
 }
 
 #[test]

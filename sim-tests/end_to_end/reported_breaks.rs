@@ -2,6 +2,7 @@
 
 use seedbed::connections::{BREAKS, ConnectionId};
 use seedbed::prelude::*;
+use seedbed::scenario::Assumption;
 
 use super::{checked_twice, simulated};
 
@@ -67,4 +68,14 @@ fn a_sender_that_learns_of_a_break_can_send_again() {
 fn reports_of_breaks_add_no_connections() {
     let report = checked_twice(greeting().report_breaks().losses(1));
     assert_eq!(report.verdict.word(), "violated", "{report}");
+}
+
+#[test]
+fn no_loss_excuses_a_broken_connection() {
+    let breaking = greeting().schedule(|it| it.connections(true)).fault_budget(BREAKS, 1);
+    let assuming =
+        |it| breaking.clone().always("any", |_| true).assumes("the greeting arrives", &[it]);
+    assuming(Assumption::NoLoss).check().assert_holds();
+    assuming(Assumption::NoLoss).simulate(0..50).assert_holds();
+    assuming(Assumption::NoRandomLoss).check().assert_violated("the greeting arrives");
 }

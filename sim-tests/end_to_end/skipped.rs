@@ -253,9 +253,9 @@ fn a_final_call_without_a_result_is_in_the_first_line_and_has_a_trace() {
             let report = searched(&scenario, search);
             let text = report.to_string();
             let livelocks =
-                if search == Search::Compact { "" } else { ", livelocks are not ruled out" };
+                if search == Search::Compact { "" } else { "; not checked for livelocks" };
             let verdict =
-                format!(": holds, some runs skip \"final calls\"{livelocks}, as expected");
+                format!(": holds, some runs skip \"final calls\", as expected{livelocks}");
             assert!(text.contains(&verdict), "{text}");
             let trace = report.skipping_trace().expect("it has a run");
             assert!(trace.trace.last().unwrap().contains("calls Read"), "{text}");

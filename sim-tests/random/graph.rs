@@ -136,7 +136,7 @@ pub fn reachable(instance: &Arc<Instance>, worlds_max: usize) -> Option<Vec<Worl
 }
 
 /// The strongly connected components, by Kosaraju's algorithm.
-fn components(next: &[Vec<usize>]) -> Vec<Vec<usize>> {
+pub fn components(next: &[Vec<usize>]) -> Vec<Vec<usize>> {
     fn finish(node: usize, next: &[Vec<usize>], seen: &mut Set, order: &mut Vec<usize>) {
         if !std::mem::replace(&mut seen[node], true) {
             next[node].iter().for_each(|to| finish(*to, next, seen, order));

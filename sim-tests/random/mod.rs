@@ -31,7 +31,7 @@ use features::{Features, SWITCHES};
 
 pub use automaton::{Machine, Op, PHASE_MARKS};
 pub use features::{Dice, Feature};
-pub use graph::reachable;
+pub use graph::{components, reachable};
 pub use mix::{Mix, sum};
 pub use table::{Instruction, Role, Table, Trigger, table_of};
 

@@ -574,7 +574,7 @@ impl<'a> Worker<'a> {
                 Some(_) => shared.evaluator.so_far(&next).is_some(),
                 None => shared.evaluator.examine(&next).is_some(),
             };
-            let number = shared.interner_mut().step_of(&action, &next);
+            let number = shared.interner_mut().step_of(world, &action, &next);
             let info = TransitionInfo {
                 is_candidate,
                 number,

@@ -301,6 +301,20 @@ impl Model for Connected<Arc<dyn Model>> {
         Some(self.values.msg(packet.map(|_| payload.expect("it has a payload"), |it| it)).0)
     }
 
+    fn is_fair(&self, input: Input) -> bool {
+        let own = match input {
+            Input::Recv(from, msg) => {
+                self.values.packet(msg).payload().map(|msg| Input::Recv(from, msg))
+            }
+            Input::Fired(timer) => match self.values.alarm(timer) {
+                Alarm::Own(timer) => Some(Input::Fired(timer)),
+                _ => None,
+            },
+            _ => None,
+        };
+        own.is_some_and(|input| self.inner.is_fair(input))
+    }
+
     fn msg_types(&self, msg: Msg) -> u64 {
         self.values.packet(msg).payload().map_or(0, |msg| self.inner.msg_types(msg))
     }

@@ -120,13 +120,15 @@ pub trait Handlers: Any + Send + Sync {
     /// The first property that two nodes violate together.
     fn breaks_together(&self, values: &Values, nodes: [NodeState<'_>; 2]) -> Option<usize>;
 
-    /// Evaluates a condition on a global state.
+    /// Evaluates a condition on a global state. A running system has `monitors` that are not
+    /// among its values.
     fn evaluate<'a>(
         &'a self,
         condition: Condition,
         values: &'a Values,
         system: &'a System,
         states: States<'a, '_>,
+        monitors: Option<&'a dyn Erased>,
     ) -> Evaluation;
 
     /// The verdict of a property on a history, which the `second` judge must confirm.

@@ -6,10 +6,10 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use crate::protocol::{Attempt, NodeId, Retries};
-use crate::world::panics::{Author, by};
+use crate::world::panics::{Author, by, catch};
 use crate::world::{
-    Annotations, ClockUse, Disk, FinalCall, Machine, Model, Msg, Op, Renaming, Settings, Sort,
-    State, System,
+    Annotations, ClockUse, Disk, FinalCall, Input, Machine, Model, Msg, Op, Renaming, Settings,
+    Sort, State, System,
 };
 
 use super::clock::Clock;
@@ -78,6 +78,14 @@ impl Model for Interned {
 
     fn annotations(&self) -> &Annotations {
         &self.definition.annotations
+    }
+
+    fn is_fair(&self, input: Input) -> bool {
+        let mut tests = self.definition.hooks.fair_inputs.iter();
+        // A test that panics declares nothing, which can't turn a violation into a pass.
+        tests.any(|is_fair| {
+            catch(|| by(Author::Scenario, || is_fair(&self.values, input))) == Ok(true)
+        })
     }
 
     fn node_roles(&self) -> Vec<Option<String>> {

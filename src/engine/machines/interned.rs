@@ -179,7 +179,7 @@ impl Interned {
 
     fn evaluate(&self, condition: Condition, system: &System) -> Evaluation {
         let states = |_, state| Some(self.state_in(system, state));
-        self.handlers.evaluate(condition, &self.values, system, &states)
+        self.handlers.evaluate(condition, &self.values, system, &states, None)
     }
 
     /// Evaluates a condition. If that reads a clock at the horizon, this finds out whether it has

@@ -75,7 +75,9 @@ impl Live {
     fn ask(&self, condition: Condition, system: &System) -> bool {
         let (nodes, system) = (&**self.nodes.borrow(), &*system.for_properties());
         let states = |node, _| nodes.state(node).map(|state| state as &dyn Any);
-        let result = self.inner.handlers.evaluate(condition, &self.inner.values, system, &states);
+        let monitors = &**self.monitors.borrow();
+        let Interned { handlers, values, .. } = &self.inner;
+        let result = handlers.evaluate(condition, values, system, &states, Some(monitors));
         if result.has_read_clock {
             self.inner.clock.read();
             self.judges_by_clock.set(true);

@@ -79,6 +79,11 @@ impl RunLog {
         }
     }
 
+    /// The number of transitions.
+    pub(super) fn len(&self) -> usize {
+        self.events.len()
+    }
+
     /// What happened, in order.
     pub fn transitions(&self) -> impl Iterator<Item = Transition> {
         let (mut details, mut later) = (self.details.iter().peekable(), &*self.choices);

@@ -27,6 +27,7 @@ mod clients;
 mod ending;
 mod fault_phase;
 mod final_phase;
+mod goals;
 mod injection;
 mod named_faults;
 mod setup;
@@ -78,6 +79,26 @@ pub struct Run {
 }
 
 impl Run {
+    fn before_start(instance: &Arc<Instance>, seed: u64, setup: Setup) -> Run {
+        Run {
+            log: RunLog::default(),
+            digest: 0,
+            events: 0,
+            messages: 0,
+            violation: None,
+            finding: None,
+            undecided: None,
+            skipped: Vec::new(),
+            faults: BTreeMap::new(),
+            marks: BTreeSet::new(),
+            outcomes: 0,
+            seed: Some(seed),
+            world: Arc::clone(instance),
+            setup,
+            spread: Spread::default(),
+        }
+    }
+
     /// Returns the actions of the run. Their ids belong to [`world`](Self::world).
     #[doc(hidden)]
     pub fn transitions(&self) -> Vec<Transition> {
@@ -267,6 +288,7 @@ struct Simulator {
     processes: ChaCha8Rng,
     evaluator: Evaluator,
     evidence: RunEvidence,
+    goals: Vec<goals::Followed>,
     digest: Digest,
     handled: u64,
     /// How many events happened since time last passed.
@@ -326,6 +348,7 @@ impl Simulator {
             processes: Stream::Clients.of(seed),
             evaluator: Evaluator::new(instance),
             evidence: RunEvidence::default(),
+            goals: goals::Followed::all(instance, seed),
             digest: Digest::default(),
             handled: 0,
             at_once: 0,
@@ -352,23 +375,7 @@ impl Simulator {
             judges_state: instance.properties.iter().any(|property| reads_state(property.kind)),
             doing: None,
             audits: if is_audited(seed) { STATES_AUDITED } else { 0 },
-            run: Run {
-                log: RunLog::default(),
-                digest: 0,
-                events: 0,
-                messages: 0,
-                violation: None,
-                finding: None,
-                undecided: None,
-                skipped: Vec::new(),
-                faults: BTreeMap::new(),
-                marks: BTreeSet::new(),
-                outcomes: 0,
-                seed: Some(seed),
-                world: Arc::clone(instance),
-                setup,
-                spread: Spread::default(),
-            },
+            run: Run::before_start(instance, seed, setup),
         }
     }
 
@@ -377,6 +384,7 @@ impl Simulator {
         let mut calm = Simulator::new(instance, seed, setup, false);
         calm.plan = std::mem::take(&mut calm.plan).without_faults();
         (calm.keeps_log, calm.judges_state) = (false, false);
+        calm.goals.clear();
         calm.system.forget_monitors();
         calm
     }

@@ -30,10 +30,12 @@
 //   quiescence  fair rounds, the final phase, timelocks and open calls
 //   properties  the evaluation of properties
 //   text        states and steps as text
+//   liveness    single runs that miss a goal, also where numbers grow
 //
 // One call goes the other way, as the semantics do: a final call is enabled only at quiescence.
 
 mod base;
+mod liveness;
 mod properties;
 mod quiescence;
 #[doc(hidden)]
@@ -46,7 +48,6 @@ mod system;
 mod text;
 mod validation;
 
-pub(crate) use base::DigestSet;
 pub use base::{CALLS_RETURN, Cause, Expect, Finding, Partition, PartitionKind, Renaming};
 #[doc(hidden)]
 pub use base::{
@@ -54,13 +55,16 @@ pub use base::{
     Numbered, Op, Property, Ret, Sort, State, Timer, WELL_FORMED, digest_of, keep_copies, panics,
     repeated, timelock, with_answers,
 };
+pub(crate) use base::{DigestSet, Random};
+pub use liveness::{GrowingNumber, Growth};
+#[doc(hidden)]
+pub use liveness::{Lasso, Recurrence};
+pub(crate) use liveness::{Outlook, has_wide_choice};
 #[doc(hidden)]
 pub use properties::{AtQuiescence, Evaluator, RunEvidence, no_time_passed};
 pub use properties::{Evaluations, PropertyEvidence, Unit};
 #[doc(hidden)]
-pub use quiescence::{
-    Effort, Persistence, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work, unanswered_calls,
-};
+pub use quiescence::{Effort, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work, unanswered_calls};
 pub(crate) use quiescence::{
     FinalCallDue, Interpreter, MissingFinalCalls, Point, Scheduler, Settling, Uncached,
 };
@@ -72,10 +76,10 @@ pub use settings::{
 pub use settings::{BadParam, Clocks, Ignored, InFlight, Link, Links, Settings};
 #[doc(hidden)]
 pub use state::{
-    Armed, Calls, Component, Departure, Draws, Fate, Ghosts, InFlightMessage, LinkTimes, Offer,
-    PendingState, Place, Topic, World, goes_after, is_newest,
+    Armed, Calls, Component, Departure, Draws, Fate, Ghosts, Goal, InFlightMessage, LinkTimes,
+    Offer, PendingState, Place, Topic, World, goes_after, is_newest,
 };
-pub(crate) use state::{discard_undeliverable, stays_behind};
+pub(crate) use state::{Probe, discard_undeliverable, stays_behind};
 pub use step::CrashPoint;
 #[doc(hidden)]
 pub use step::{
@@ -89,8 +93,8 @@ pub use system::Skip;
 #[doc(hidden)]
 pub use system::{
     Annotations, Caller, Client, ClockUse, Entry, Exclusion, FaultTimer, FinalCall, Machine, Model,
-    Node, PageCache, Part, Record, Running, Seen, StepEnv, System, Words, exit_index, refusal_of,
-    resets_at_crash, resets_of_closes, second_judge,
+    Node, PageCache, Part, Record, Running, Seen, StepEnv, System, View, Words, exit_index,
+    refusal_of, resets_at_crash, resets_of_closes, second_judge,
 };
 pub use system::{FINAL_CALLS, FINAL_PHASE, HistoryForm, Instance, Status};
 pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, take_remarks};

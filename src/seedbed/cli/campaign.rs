@@ -72,7 +72,9 @@ impl SavedFailure {
     /// Says where the trace is.
     pub fn note(&self) -> String {
         let (before, after) = (counted(self.steps_before, "step"), self.trace.trace.len() - 1);
-        format!("the run was shrunk from {before} to {after}, and saved as {}", self.path.display())
+        // A run that misses a goal is continued up to a cycle.
+        let verb = if after > self.steps_before { "extended" } else { "shrunk" };
+        format!("the run was {verb} from {before} to {after}, and saved as {}", self.path.display())
     }
 
     /// The trace as `replay` lists it.

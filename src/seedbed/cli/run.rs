@@ -357,7 +357,7 @@ fn one(scenario: &AnyScenario, progress: bool, options: &Run) -> Result<Guarante
     let first = SimulateOptions { seeds: FIRST_SEEDS, ..quick.clone() };
     let begin = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &first)?.digest;
     let mut line = Guarantee::of(scenario, check.as_ref(), &simulate, begin);
-    // A finite run can't violate a liveness property, except the one that every call returns.
+    // Further seeds rarely violate a liveness property, except the one that every call returns.
     let judged = simulate.liveness.iter().all(|property| *property == CALLS_RETURN);
     if !scenario.known_bugs.is_empty() && line.simulated.failed == 0 && judged {
         line.simulated.later_failing_seed = later_failure(scenario, quick)?;

@@ -146,6 +146,7 @@ impl CheckReport {
             may_livelock: false,
             novelty: None,
             walk_seed: None,
+            suspected_livelock: None,
             properties: Vec::new(),
             only_property: None,
             seconds: self.seconds,

@@ -1,5 +1,6 @@
 //! The notes on what a scenario's own declarations take away from a pass.
 
+use crate::check::SearchEvidence;
 use crate::scenario::AnyScenario;
 use crate::world::{CALLS_RETURN, Exclusion, Instance};
 
@@ -29,6 +30,16 @@ pub(crate) fn unchecked_in_replay(world: &Instance) -> Vec<String> {
         format!("\"{property}\" is not checked: it assumes {assumption}; `--property` checks it")
     };
     world.conditional().map(|(_, exclusion)| note(exclusion)).collect()
+}
+
+/// The note on a pass of a check, if a fair run may still leave a call open for ever.
+pub(super) fn only_deadlocks(instance: &Instance, evidence: &SearchEvidence) -> Option<String> {
+    let is_live = instance.liveness().any(|(_, name, _)| name == CALLS_RETURN);
+    (instance.wants_answers() && !is_live && !evidence.has_no_cycle).then(|| {
+        format!(
+            "\"{CALLS_RETURN}\" rules out only deadlocks: `.calls_return()` also checks livelocks"
+        )
+    })
 }
 
 impl AnyScenario {
@@ -88,6 +99,10 @@ fn weakening_settings(instance: &Instance) -> impl Iterator<Item = &'static str>
         (
             instance.machine.final_calls() > 0 && !instance.has_final_phase(),
             "final_phase=false: no final call is made",
+        ),
+        (
+            instance.machine.annotations().lacks_final_calls,
+            "`final_calls` lists no call for any node, so there is no final phase",
         ),
     ];
     notes.into_iter().filter_map(|(applies, note)| applies.then_some(note))

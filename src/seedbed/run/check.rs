@@ -16,11 +16,13 @@ use crate::process::peak_bytes;
 use crate::protocol::NamedFault;
 use crate::scenario::AnyScenario;
 use crate::trace;
+use crate::trace::cycle::with_ignored_deliveries;
 use crate::trace::ending::words_with_ending;
 use crate::trace::saved::with_start;
 use crate::world::{Budget, Expect, Instance, Settings, Skip};
 
 use super::agreement::Agreement;
+use super::caveats::only_deadlocks;
 use super::check_report::{Report, agreement_of_check};
 use super::checked_properties::checked_properties;
 use super::vacuity::{
@@ -172,6 +174,7 @@ impl AnyScenario {
         options: &CheckOptions,
         found: SearchResult,
     ) -> Report {
+        let found = with_whole_cycle(instance, found);
         let is_own = instance.settings() == self.instantiate(&self.small_settings()).settings();
         let missing: Vec<_> =
             instance.covers.iter().copied().filter(|mark| !found.marks.contains(mark)).collect();
@@ -228,6 +231,7 @@ impl AnyScenario {
             in_time: None,
             novelty: None,
             walk_seed: None,
+            suspected_livelock: None,
             notes,
         }
     }
@@ -267,6 +271,16 @@ impl AnyScenario {
     }
 }
 
+/// A result whose lasso, if it has one, also has the deliveries that its nodes ignore.
+fn with_whole_cycle(instance: &Arc<Instance>, found: SearchResult) -> SearchResult {
+    let Some((violation, stem)) = found.verdict.violation().zip(found.cycle) else { return found };
+    let Some(trace) = with_ignored_deliveries(instance, &found.trace, stem, violation) else {
+        return found;
+    };
+    let violation = violation.clone().with_cycle(stem, trace.len() - 1 - stem);
+    SearchResult { verdict: CheckOutcome::Violated(violation), trace, ..found }
+}
+
 /// Why a search without a violation is vacuous, if it is. `missing` has the marks that no run has.
 fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str]) -> Option<String> {
     let idle = found.depth == 1 && found.exhausted;
@@ -295,15 +309,20 @@ fn limits_of_pass(
     found: &SearchResult,
 ) -> Vec<String> {
     let final_calls = found.evidence.final_calls.map(|skip| format!("in some runs {skip}"));
-    [final_calls, beyond_horizon(instance), idle_partitions(instance)]
-        .into_iter()
-        .flatten()
-        .chain(missing_faults(instance, &found.marks))
-        .chain(disabled(instance))
-        .chain(scenario.caveats(instance))
-        .chain(may_livelock(instance, found).then(one_schedule))
-        .chain(scenario.faults_of_seeds_only(instance))
-        .collect()
+    [
+        only_deadlocks(instance, &found.evidence),
+        final_calls,
+        beyond_horizon(instance),
+        idle_partitions(instance),
+    ]
+    .into_iter()
+    .flatten()
+    .chain(missing_faults(instance, &found.marks))
+    .chain(disabled(instance))
+    .chain(scenario.caveats(instance))
+    .chain(may_livelock(instance, found).then(one_schedule))
+    .chain(scenario.faults_of_seeds_only(instance))
+    .collect()
 }
 
 /// The steps of a run to a final call without a result. There are none if the path of an

@@ -14,6 +14,7 @@ use crate::world::{Expect, FINAL_CALLS, Finding, PropertyEvidence, Settings, Uni
 use super::agreement::Agreement;
 use super::checked_properties::quoted;
 use super::novelty_summary::NoveltySummary;
+use super::suspicion::SuspectedLivelock;
 
 /// The result of model-checking one scenario. `Display` gives the text of `seedbed check`, but
 /// spells the steps as a trace file does.
@@ -97,6 +98,9 @@ pub struct Report {
     /// The seed of the random walk that has found the violation, if one has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub walk_seed: Option<u64>,
+    /// A run that seems to violate a liveness property, if an incomplete check has found one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub suspected_livelock: Option<SuspectedLivelock>,
     /// Remarks on the result, such as settings that were ignored.
     /// They are for people: no result depends on them.
     pub notes: Vec<String>,
@@ -223,9 +227,13 @@ impl Report {
         let (verdict, agreement) = (self.verdict.word(), self.agreement);
         let skips =
             self.skipping_run.as_ref().map(|_| format!(", some runs skip \"{FINAL_CALLS}\""));
-        let livelocks = if self.may_livelock { ", livelocks are not ruled out" } else { "" };
-        let skips = skips.unwrap_or_default() + livelocks;
-        writeln!(f, "{}: {verdict}{skips}{agreement} ({})", self.scenario, self.settings)?;
+        let livelocks = if self.may_livelock { "; not checked for livelocks" } else { "" };
+        let skips = skips.unwrap_or_default();
+        writeln!(
+            f,
+            "{}: {verdict}{skips}{agreement}{livelocks} ({})",
+            self.scenario, self.settings
+        )?;
         if self.verdict == CheckOutcome::Holds && !self.properties.is_empty() {
             writeln!(f, "  what holds: {}", quoted(&self.properties))?;
         }
@@ -234,6 +242,7 @@ impl Report {
             writeln!(f, "  {reason}")?;
         }
         f.write_str(steps)?;
+        self.suspected_livelock.iter().try_for_each(|run| writeln!(f, "  {run}"))?;
         if self.verdict == CheckOutcome::Holds {
             self.partly_evaluated().iter().try_for_each(|it| writeln!(f, "  evaluated: {it}"))?;
         }

@@ -121,6 +121,7 @@ impl AnyScenario {
             evidence,
             missing_marks,
             skipping_run,
+            suspected_livelock: None,
             ..report
         }
     }

@@ -19,6 +19,7 @@ mod explore;
 #[cfg(feature = "cli")]
 mod idle_nodes;
 mod library;
+mod missed_goals;
 mod novelty;
 mod novelty_summary;
 mod other_properties;
@@ -30,6 +31,7 @@ mod settings;
 mod shrink;
 mod simulate;
 mod simulate_report;
+mod suspicion;
 mod vacuity;
 #[cfg(feature = "cli")]
 mod wording;
@@ -50,6 +52,7 @@ pub use runner::Runner;
 pub(crate) use shrink::ShrunkTrace;
 pub(crate) use simulate_report::agreement_of_seeds;
 pub use simulate_report::{Log, SeedFailure, SimulationReport};
+pub use suspicion::SuspectedLivelock;
 
 use std::sync::Arc;
 

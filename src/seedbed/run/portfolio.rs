@@ -1,5 +1,5 @@
 //! A long breadth-first search that also tries seeds and the search by novelty, which reach deep
-//! bugs sooner.
+//! bugs sooner, and a search for runs that miss a goal, which needs no finite state space.
 //!
 //! The tries run between two levels, on the thread of the search, and their budgets are counted in
 //! transitions. The levels are the same with any number of threads, and so the result is, too.
@@ -17,9 +17,11 @@ use crate::world::{CALLS_RETURN, Finding, Ignored, Instance};
 
 use super::Unsupported;
 use super::check_report::Report;
+use super::missed_goals::MissedGoal;
 use super::novelty::{Novelty, Start};
 use super::novelty_summary::NoveltySummary;
 use super::runner::Runner;
+use super::suspicion::SuspectedLivelock;
 
 /// The number of transitions from which a search counts as long. They take about a second.
 const LONG: u64 = 1_000_000;
@@ -43,10 +45,22 @@ const BATCH_MAX: u64 = 256;
 const LAST_FACTOR: u64 = 10;
 const LAST_WORK_MAX: u64 = 50_000_000;
 
+/// The least work of the last try, unless the user has limited the transitions.
+const LAST_WORK_MIN: u64 = 200_000;
+
+/// The search for a missed goal gets one transition for this much work of a try, but at least
+/// `GOAL_TRANSITIONS_MIN`.
+const WORK_PER_GOAL_TRANSITION: u64 = 400;
+const GOAL_TRANSITIONS_MIN: u64 = 5_000;
+
+/// An undecided seed counts as this many events, since it has spent the limit of a long wait.
+const UNDECIDED_EVENTS: u64 = 10_000;
+
 /// A violation that a try has found, or a step with two outcomes.
 enum Find {
     ByNovelty(Box<Report>),
-    BySeed(Box<Trace>),
+    /// The run of a seed, or one that misses a goal.
+    Run(Box<Trace>),
 }
 
 /// The tries of one check. Work is counted in transitions of the breadth-first search.
@@ -61,6 +75,7 @@ struct Tries<'a> {
     /// The searches by novelty so far. Their number is the seed of the next one.
     novelty: Option<NoveltySummary>,
     find: Option<Find>,
+    suspected_livelock: Option<SuspectedLivelock>,
 }
 
 impl AnyScenario {
@@ -88,12 +103,12 @@ impl AnyScenario {
         Ok(tries.into_inner().conclude(report))
     }
 
-    /// The report of a breadth-first search, with the violation in a seed's run.
-    fn with_run_of_seed(&self, report: Report, run: Trace) -> Report {
+    /// The report of a breadth-first search, with the violation in the run of a try.
+    fn with_run(&self, report: Report, run: Trace) -> Report {
         let selecting = run.property.as_ref().and_then(|name| self.with_only_property(name).ok());
         let only_property = selecting.and_then(|scenario| scenario.property);
         let Trace { violation, seed, settings, trace, cycle, .. } = run;
-        let verdict = CheckOutcome::Violated(violation.expect("the seed has failed"));
+        let verdict = CheckOutcome::Violated(violation.expect("the run has failed"));
         let found = self.shrunk(Report {
             verdict,
             settings,
@@ -103,11 +118,10 @@ impl AnyScenario {
             ..report.clone()
         });
         let mut report = self.merged(report, found);
-        let seed = seed.expect("it is the run of a seed");
-        report.walk_seed = Some(seed);
-        report.notes.push(format!(
-            "a random walk with seed {seed} found this violation; a shorter run may exist"
-        ));
+        report.walk_seed = seed;
+        let finder =
+            seed.map_or("a random search".to_owned(), |it| format!("a random walk with seed {it}"));
+        report.notes.push(format!("{finder} found this violation; a shorter run may exist"));
         report
     }
 }
@@ -123,6 +137,7 @@ impl<'a> Tries<'a> {
             next_seed: 0,
             novelty: None,
             find: None,
+            suspected_livelock: None,
         }
     }
 
@@ -133,6 +148,7 @@ impl<'a> Tries<'a> {
         if self.find.is_none() && self.searched >= LONG.max(2 * self.searched_before) {
             let new = self.searched - std::mem::replace(&mut self.searched_before, self.searched);
             self.spend(new / SHARE);
+            self.seek_missed_goal(new / SHARE);
         }
         self.find.is_some()
     }
@@ -145,17 +161,31 @@ impl<'a> Tries<'a> {
         let searched = self.searched.max(report.transitions.max(limit) as u64);
         if is_nondeterminism(stop) {
             return report;
-        } else if self.find.is_none() && searched >= LONG && has_given_up(&report, stop) {
+        } else if self.find.is_none() && has_given_up(stop) {
             let begin = std::time::Instant::now();
-            self.spend(LAST_WORK_MAX.min(searched.saturating_mul(LAST_FACTOR)));
+            let work = match stop {
+                Stop::MaxStates(_) => searched.saturating_mul(LAST_FACTOR).min(LAST_WORK_MAX),
+                // What the search could not decide may take long in each run of a try, too.
+                Stop::Undecided(_) => LAST_WORK_MIN,
+                _ => searched.saturating_mul(LAST_FACTOR).clamp(LAST_WORK_MIN, LAST_WORK_MAX),
+            };
+            // After all states, only a further search for liveness can have given up.
+            if !report.exhausted {
+                self.spend(work);
+            }
+            self.seek_missed_goal(work);
             report.seconds += begin.elapsed().as_secs_f64();
         }
         match self.find {
             Some(Find::ByNovelty(found)) => {
                 self.scenario.merged(Report { novelty: self.novelty, ..report }, *found)
             }
-            Some(Find::BySeed(run)) => self.scenario.with_run_of_seed(report, *run),
-            None => Report { novelty: self.novelty, ..report },
+            Some(Find::Run(run)) => self.scenario.with_run(report, *run),
+            None => Report {
+                novelty: self.novelty,
+                suspected_livelock: self.suspected_livelock,
+                ..report
+            },
         }
     }
 
@@ -166,8 +196,23 @@ impl<'a> Tries<'a> {
         // A seed runs once more for each conditional property.
         let runs_of_seed = 1 + world.conditional().count() as u64;
         self.find = self
-            .by_seeds(&world, for_seeds / EVENT_COST / runs_of_seed)
-            .or_else(|| self.by_novelty((work - for_seeds) / NOVELTY_COST));
+            .by_seeds(&world, for_seeds.div_ceil(EVENT_COST * runs_of_seed))
+            .or_else(|| self.by_novelty(((work - for_seeds) / NOVELTY_COST).max(1)));
+    }
+
+    /// Searches for a run that misses the goal of a liveness property, unless a try has succeeded.
+    fn seek_missed_goal(&mut self, work: u64) {
+        let transitions = GOAL_TRANSITIONS_MIN.max(work / WORK_PER_GOAL_TRANSITION) as usize;
+        // Each try has another amount of work, and so another seed.
+        let search = || self.scenario.missed_goal(self.start, work, transitions);
+        match self.find.is_none().then(search).flatten() {
+            Some(MissedGoal::Violated(run)) => self.find = Some(Find::Run(run)),
+            Some(MissedGoal::Suspected(run)) => {
+                let runs = self.suspected_livelock.take().into_iter().chain([run]);
+                self.suspected_livelock = runs.min_by_key(|run| run.trace.len());
+            }
+            None => {}
+        }
     }
 
     /// Whether each simulated run is one that the search covers. The simulator follows no guide,
@@ -195,24 +240,22 @@ impl<'a> Tries<'a> {
             self.next_seed = failure.map_or(self.next_seed + batch, |it| it.seed + 1);
             runs += batch;
             events += batch.max(found.events + found.events_afterwards);
-            if let Some(failure) = failure.filter(|it| self.is_conclusive(world, &it.violation)) {
+            events += UNDECIDED_EVENTS * found.undecided.len() as u64;
+            if let Some(failure) = failure.filter(|it| self.is_conclusive(&it.violation)) {
                 let run = failure.counterexample(&self.scenario.name);
                 let again = self.scenario.reproduce(&run).ok().flatten();
                 let is_same = |it: &Finding| it.property == failure.violation.property;
                 let confirmed = again.filter(|it| it.violation.as_ref().is_some_and(is_same));
-                return confirmed.map(|run| Find::BySeed(Box::new(run)));
+                return confirmed.map(|run| Find::Run(Box::new(run)));
             }
         }
         None
     }
 
     /// Whether the search would count a seed's violation, too. A finite run does not show that a
-    /// call can never return, or that a goal is never reached. A seed violates `eventually_always`
-    /// only by a fair cycle.
-    fn is_conclusive(&self, world: &Instance, violation: &Finding) -> bool {
-        let mut goals = world.liveness().filter(|(index, ..)| !world.is_persistence(*index));
-        let is_goal = goals.any(|(_, name, _)| name == violation.property);
-        !is_goal && violation.property != CALLS_RETURN && self.is_wanted(violation)
+    /// call can never return.
+    fn is_conclusive(&self, violation: &Finding) -> bool {
+        violation.property != CALLS_RETURN && self.is_wanted(violation)
     }
 
     /// A broken variant may violate several properties, and must show the one that it declares.
@@ -238,8 +281,8 @@ impl<'a> Tries<'a> {
 
 /// Whether a search has left states out that a try may reach. A shortage of memory is followed by a
 /// search by novelty with a budget of time instead, and the other shortages end all searches.
-fn has_given_up(report: &Report, stop: &Stop) -> bool {
-    !report.exhausted && !matches!(stop, Stop::Shortage(_) | Stop::Io(_) | Stop::Undecided(_))
+fn has_given_up(stop: &Stop) -> bool {
+    !matches!(stop, Stop::Shortage(_) | Stop::Io(_))
 }
 
 /// Whether the user's code is such that no search can be trusted.

@@ -2,9 +2,10 @@
 
 use crate::scenario::AnyScenario;
 use crate::trace::adapted::Adapted;
+use crate::trace::goals::missed_after_path;
 use crate::trace::shrink::{self, Least, ShrinkOptions, ShrunkRun, Size};
 use crate::trace::{self, BadTrace, ReplayedRun, Trace};
-use crate::world::{Cause, Evaluator, Finding, Settings};
+use crate::world::{CALLS_RETURN, Cause, Evaluator, Finding, Goal, Settings};
 
 use super::Unsupported;
 
@@ -86,7 +87,8 @@ impl AnyScenario {
             && !replayed.violation.as_ref().is_some_and(Finding::is_deadlock)
             && replayed.violation != last.calls_that_hang()
             && (replayed.cycle.is_some()
-                || replayed.violation != broken.and_then(|it| last.never_stabilizes(it)));
+                || file.seed.is_none() && !last.can_go_on()
+                || broken.and_then(|it| missed_after_path(&replayed.path, it)).is_none());
         let is_livelock = replayed.cycle.is_some()
             && replayed.violation.as_ref().is_some_and(|it| it.cause == Cause::NeverQuiescent)
             && Evaluator::new(instance).at_rest(last).is_none();
@@ -94,6 +96,12 @@ impl AnyScenario {
         if is_stuck || needs_fairness || is_livelock || file.lacks_clocks() {
             return Ok(ShrunkTrace::unchanged(file, &replayed));
         }
+        // With fewer nodes or calls, even a correct protocol may never reach a goal.
+        let needs_size = |goal: Goal| {
+            Some(goal.name) == broken && !goal.is_persistence && goal.name != CALLS_RETURN
+        };
+        let least =
+            if Goal::all(instance).any(needs_size) { Least::all_of(&file.settings) } else { least };
         let found = shrink::shrink_and_search(instance, &build, &run.actions, least, options)?;
         let ShrunkRun { smallest, before, after, tried, gave_up } = found.shrunk;
         let saved = |run: shrink::FailingRun, how: &str| {

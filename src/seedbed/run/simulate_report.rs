@@ -153,8 +153,8 @@ pub struct SimulationReport {
     pub skipped: Vec<Skipped>,
     /// The properties that were checked: those of the scenario, or else the built-in ones.
     pub properties: Vec<&'static str>,
-    /// The liveness properties that the simulator does not check, because a finite run can't
-    /// violate them. It does test those of `eventually_always`.
+    /// The liveness properties that the simulator can refute only in some runs, or in none. Those
+    /// of `eventually_always`, which it tests after each run, are in `properties` instead.
     pub liveness: Vec<&'static str>,
     /// The number of runs that were tested and found to be paths of the model checker. Its key in
     /// JSON is `lifted`.
@@ -245,7 +245,10 @@ impl SimulationReport {
         if failed > SEEDS_LISTED {
             writeln!(f, "  and {} more", failed - SEEDS_LISTED)?;
         }
-        for (seed, reason) in self.undecided.iter().take(SEEDS_LISTED) {
+        for (place, (seed, reason)) in self.undecided.iter().take(SEEDS_LISTED).enumerate() {
+            // The further lines list a run, and one of these is enough.
+            let reason =
+                if place == 0 { reason } else { reason.lines().next().unwrap_or_default() };
             writeln!(f, "  seed {seed} is undecided: {reason}")?;
         }
         for (seed, reason) in self.unrefined.iter().take(SEEDS_LISTED) {
@@ -263,7 +266,7 @@ impl SimulationReport {
             let reason = format!("seed {seed} is not deterministic: {event}");
             return CheckOutcome::Incomplete { reason: Stop::Undecided(reason) };
         }
-        let undecided = self.undecided.first().map(|(seed, why)| format!("{seed}: {why}"));
+        let undecided = self.undecided.first().map(|(seed, why)| format!("seed {seed}: {why}"));
         let vacuous = self.vacuous.clone().filter(|_| expect == Expect::Holds);
         match (self.violations.first(), self.cut_short.clone().or(undecided), vacuous) {
             (Some(failure), ..) => CheckOutcome::Violated(failure.violation.clone()),
@@ -353,7 +356,7 @@ impl SimulationReport {
         let faulty = counted(self.faulty, "run");
         writeln!(f, "  faults happened in {faulty}{mattered}: {}", self.counted_faults())?;
         for liveness in &self.liveness {
-            writeln!(f, "  not checked, since the runs are finite: {liveness}")?;
+            writeln!(f, "  not proved, since the runs are finite: {liveness}")?;
         }
         if let Some(reason) = &self.cut_short {
             writeln!(f, "  incomplete: {reason}")?;

@@ -31,7 +31,8 @@ impl AnyScenario {
         let Some((file, path)) = file.zip(path) else { return report.to_string() };
         let mut report = report.clone();
         if let CheckOutcome::Violated(violation) = &mut report.verdict {
-            violation.reason = reason_lines(&path, violation).join("\n  ");
+            let remarks = trace::cycle::remarks(&path, file.cycle, violation);
+            violation.reason = [reason_lines(&path, violation), remarks].concat().join("\n  ");
         }
         report.in_time = report.in_time.map(|found| self.shown_feasibility(&file, found));
         let Ok(steps) = self.shown_steps(&file) else { return report.to_string() };

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::protocol::NamedFault;
+use crate::protocol::connections::BREAKS;
 use crate::world::{Budget, Exclusion, InFlight, Links, Settings};
 
 /// The absence of a kind of fault, which a property may assume. See
@@ -12,7 +13,7 @@ use crate::world::{Budget, Exclusion, InFlight, Links, Settings};
 pub enum Assumption {
     /// Links are FIFO.
     NoReordering,
-    /// The network loses no message, neither by `losses` nor by a partition.
+    /// The network loses no message by `losses`, by a partition or by a connection that `breaks`.
     NoLoss,
     /// No message is lost by the budget `losses`.
     NoRandomLoss,
@@ -53,11 +54,20 @@ impl Assumption {
         budgets.iter().copied().filter(|budget| world.faults.get(*budget) > 0)
     }
 
+    /// The name of the named fault that this excludes, if a world has a budget for it.
+    fn named_fault_in(self, world: &Settings) -> Option<&'static str> {
+        let fault = match self {
+            Assumption::No(fault) => fault,
+            Assumption::NoLoss => BREAKS,
+            _ => return None,
+        };
+        (world.budget(fault.name)? > 0).then_some(fault.name)
+    }
+
     fn is_met(self, world: &Settings) -> bool {
         match self {
             Assumption::NoReordering => world.links == Links::Fifo,
-            Assumption::No(fault) => world.budget(fault.name).unwrap_or(0) == 0,
-            _ => self.budgets_in(world).next().is_none(),
+            _ => self.budgets_in(world).next().is_none() && self.named_fault_in(world).is_none(),
         }
     }
 }
@@ -110,10 +120,7 @@ impl Assumptions {
     /// The faults of a world that a property excludes; `None` if the world has none of them.
     pub(super) fn exclusion(&self, property: &'static str, world: &Settings) -> Option<Exclusion> {
         let unmet = self.unmet(property, world);
-        let named = unmet.iter().filter_map(|assumption| match assumption {
-            Assumption::No(fault) => Some(fault.name),
-            _ => None,
-        });
+        let named = unmet.iter().filter_map(|assumption| assumption.named_fault_in(world));
         (!unmet.is_empty()).then(|| Exclusion {
             property,
             budgets: unmet.iter().flat_map(|assumption| assumption.budgets_in(world)).collect(),

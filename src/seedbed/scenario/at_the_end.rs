@@ -130,7 +130,7 @@ impl<P: Protocol> Scenario<P> {
     /// Adds a leads-to property between marks: in every weakly fair run, each mark `from` is
     /// followed by a mark `to` with the same subject, at any node.
     ///
-    /// Only `check` evaluates liveness properties.
+    /// Only `check` proves liveness properties.
     #[doc(alias("response property", "starvation freedom"))]
     pub fn mark_leads_to(self, name: &'static str, from: &'static str, to: &'static str) -> Self {
         let (subjects, round) = Default::default();

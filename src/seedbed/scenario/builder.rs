@@ -499,7 +499,8 @@ impl<P: Protocol> Scenario<P> {
 
     /// Adds a liveness property: every weakly fair run must reach a state in which `goal` holds.
     ///
-    /// Only `check` evaluates liveness properties.
+    /// Only `check` can prove it. A seed violates it if its run ends without the goal, or can go on
+    /// to a fair cycle without it. See also [`liveness_view`](Self::liveness_view).
     #[doc(alias = "liveness")]
     pub fn eventually(
         self,
@@ -537,7 +538,8 @@ impl<P: Protocol> Scenario<P> {
     /// Adds a leads-to property: in every weakly fair run, whenever `from` holds, `to` must hold in
     /// the same state or a later one.
     ///
-    /// Only `check` evaluates liveness properties.
+    /// Only `check` can prove it. A seed violates it if its run ends without the goal, or can go on
+    /// to a fair cycle without it. See also [`liveness_view`](Self::liveness_view).
     #[doc(alias = "response property")]
     pub fn leads_to(
         self,
@@ -550,7 +552,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Adds the liveness property that every call returns in every weakly fair run.
     ///
-    /// Only `check` evaluates liveness properties. Even without this method, `check` reports
+    /// Only `check` proves liveness properties. Even without this method, `check` reports
     /// deadlocks, and `simulate` tests that calls return after the faults have ended, unless the
     /// scenario declares [`may_block`](Self::may_block).
     #[doc(alias("termination", "starvation freedom"))]

@@ -70,6 +70,7 @@ pub(super) struct Declared {
     /// The goals of the leads-to properties that `eventually_always` has added. A [`Liveness`] has
     /// no variant for these, so they are told by the address of their goal.
     pub persistence: Vec<Arc<dyn Any + Send + Sync>>,
+    pub view: Option<world::View>,
     pub stopwatches: bool,
     pub history: Option<HistoryForm>,
     /// Whether the scenario has set the budget `rare_timers`.
@@ -112,6 +113,7 @@ impl Declared {
             assumptions: Assumptions::default(),
             added: Vec::new(),
             persistence: Vec::new(),
+            view: None,
             stopwatches: false,
             history: None,
             counts_rare: false,

@@ -204,8 +204,11 @@ impl<P: Protocol> Handlers for Typed<P> {
         values: &'a Values,
         system: &'a world::System,
         states: States<'a, '_>,
+        monitors: Option<&'a dyn Erased>,
     ) -> Evaluation {
-        let system = &System::new(system, (values, &self.scenario.config), states);
+        let mut system = System::new(system, (values, &self.scenario.config), states);
+        system.live_monitors = monitors;
+        let system = &system;
         let (Condition::Holds(index) | Condition::IsOwed(index)) = condition;
         let property = &self.scenario.properties[index];
         let is_true = by(Author::Property(property.name()), || match (condition, property) {

@@ -216,6 +216,8 @@ fn built(mut scenario: Box<dyn Draft>, mut annotations: Annotations) -> Arc<Inst
     let expects_other = expect.violated().is_some_and(|property| property != FINAL_CALLS);
     annotations.final_calls_may_fail = declared.final_calls_may_fail || expects_other;
     annotations.persistence = outline.persistence;
+    annotations.view = declared.view.clone();
+    annotations.lacks_final_calls = declared.final_calls.is_some() && final_calls.is_empty();
     let layers = declared.layers(&params);
     let (renamings, rename) = declared.renamings(&params).unzip();
     let settings = Arc::new(declared.settings(&params));

@@ -17,6 +17,7 @@ mod client;
 mod codec;
 mod conditional;
 mod draft;
+mod fairness;
 mod handlers;
 mod instance;
 mod isolation;

@@ -55,8 +55,7 @@ pub enum Property<P: Protocol> {
     /// A condition at quiescence: faults have stopped, everything has healed, and one more fair
     /// round changes nothing.
     Quiescent(&'static str, OfSystem<P>),
-    /// A liveness property, which is a condition on whole runs. Only the model checker evaluates
-    /// it.
+    /// A liveness property, which is a condition on whole runs. Only the model checker proves it.
     Liveness(&'static str, Liveness<P>),
 }
 

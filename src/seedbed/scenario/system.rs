@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use seedbed_engine::machines::{Handlers, Interned, States, Values, downcast};
+use seedbed_engine::machines::{Erased, Handlers, Interned, States, Values, downcast};
 
 use crate::protocol::{CallId, NodeId, Outcome, Protocol};
 use crate::world::panics::{Author, by, catch};
@@ -28,6 +28,8 @@ pub struct System<'a, P: Protocol> {
     plain: &'a world::System,
     states: Vec<Option<&'a P>>,
     values: &'a Values,
+    /// The monitors of a simulated system, which are not among the values.
+    pub(super) live_monitors: Option<&'a dyn Erased>,
     has_read_clock: AtomicBool,
     /// Whether a property has had the untyped system, in which it can read the fault budgets.
     is_dereferenced: AtomicBool,
@@ -97,7 +99,16 @@ impl<'a, P: Protocol> System<'a, P> {
         }
         let (history, has_read_clock) = (Record::new(&plain.history, values, None), false.into());
         let is_dereferenced = false.into();
-        System { plain, states, values, has_read_clock, is_dereferenced, config, history }
+        System {
+            plain,
+            states,
+            values,
+            live_monitors: None,
+            has_read_clock,
+            is_dereferenced,
+            config,
+            history,
+        }
     }
 
     /// The time on a node's clock, in time units.
@@ -106,9 +117,12 @@ impl<'a, P: Protocol> System<'a, P> {
         self.plain.clock(node)
     }
 
-    /// The monitors, in a world of the model checker.
+    /// The monitors.
     pub(super) fn watches(&self) -> &'a Watches<P> {
-        self.values.monitors.get(self.plain.monitors.0)
+        match self.live_monitors {
+            Some(monitors) => downcast(monitors),
+            None => self.values.monitors.get(self.plain.monitors.0),
+        }
     }
 
     /// Whether [`System::clock`] was called.

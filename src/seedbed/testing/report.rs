@@ -183,7 +183,10 @@ impl Report {
         let found = self.scenario.shrink_trace(&whole, SHRINKING).map(|it| it.best().clone());
         let Some(best) = found.ok().filter(|best| best.shrunk) else { return self.violated(whole) };
         let (before, after) = (counted(whole.trace.len() - 1, "step"), best.trace.len() - 1);
-        let _ = write!(self.extent, ", shrunk from {before} to {after}");
+        // A run that misses a goal is continued up to a cycle, which may make it longer.
+        if after < whole.trace.len() {
+            let _ = write!(self.extent, ", shrunk from {before} to {after}");
+        }
         self.violated(Trace { from: whole.from, ..best })
     }
 
@@ -425,7 +428,10 @@ impl Report {
                     write!(f, "\n  no step tested for the seeded bug: `ctx.has(Bug::{bug})`")?;
                 }
             }
-            Verdict::Incomplete(why) => write!(f, "{scenario} is incomplete: {why} ({settings})")?,
+            Verdict::Incomplete(why) => {
+                let (why, steps) = why.split_at(why.find('\n').unwrap_or(why.len()));
+                write!(f, "{scenario} is incomplete: {why} ({settings}){steps}")?;
+            }
             Verdict::Vacuous(why) => {
                 write!(f, "{scenario} is vacuous: {why}: {extent} ({settings})")?;
             }

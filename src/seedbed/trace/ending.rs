@@ -1,15 +1,17 @@
 //! The end of a run that violates a property of the quiescent state: the steps that decide it may
 //! come after the last state that a search has judged, such as the arrival of a late message. If
 //! the world never becomes quiescent, the run ends in the cycle that it repeats. So does a seed's
-//! run that violates `eventually_always`.
+//! run that violates a liveness property.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::world::{
-    Cause, Disk, Finding, Instance, Kind, ROUNDS_TO_SETTLE, State, Transition, Work, World,
+    CALLS_RETURN, Cause, Disk, Finding, Goal, Instance, Kind, Lasso, ROUNDS_TO_SETTLE, Recurrence,
+    State, Transition, Work, World,
 };
 
+use super::goals::missed_after_path;
 use super::metered::metered;
 use super::saved::Step;
 
@@ -32,9 +34,8 @@ pub(crate) fn words_with_ending(
     let mut cycle = None;
     if let Some(violation) = violation.filter(|violation| has_ending(instance, violation))
         && let Ok((_, path)) = super::followed(instance, run)
-        && let Some((end, _)) = path.last()
     {
-        let ending = Ending::of(end, violation);
+        let ending = Ending::of(&path, violation);
         cycle = ending.cycle.map(|stem| run.len() - 1 + stem);
         words.extend(instance.stored_steps(&ending.actions));
     }
@@ -50,8 +51,10 @@ pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Finding) -> boo
 /// Whether the steps that decide a violation may come after the end of its run.
 pub(super) fn has_ending(instance: &Instance, violation: &Finding) -> bool {
     is_judged_at_rest(instance, violation)
+        || violation.cause == Cause::RepeatedView
         || violation.cause == Cause::NoProgress
-            && instance.persistence().any(|(_, name)| name == violation.property)
+            && violation.property != CALLS_RETURN
+            && Goal::all(instance).any(|goal| goal.name == violation.property)
 }
 
 /// The steps that follow the last state of a run.
@@ -63,13 +66,17 @@ pub(super) struct Ending {
 }
 
 impl Ending {
-    /// The steps that decide what becomes of a world without further faults and calls. There are
+    /// The steps that decide what becomes of a run without further faults and calls. There are
     /// none if that is not known.
-    pub fn of(world: &World, violation: &Finding) -> Ending {
+    pub fn of(path: &[(World, Option<Transition>)], violation: &Finding) -> Ending {
+        let (world, _) = path.last().expect("a path has an end");
         if !is_judged_at_rest(&world.system.instance, violation) {
-            return match world.unstable_run(&violation.property) {
-                Some((actions, Some(stem))) => Ending::lasso(world, actions, stem),
-                Some((actions, None)) => Ending { actions, cycle: None },
+            let missed = world.can_go_on().then(|| missed_after_path(path, &violation.property));
+            return match missed.flatten() {
+                Some(Lasso { actions, cycle: Some(stem), recurrence: Recurrence::Exact }) => {
+                    Ending::lasso(world, actions, stem)
+                }
+                Some(Lasso { actions, cycle, .. }) => Ending { actions, cycle },
                 None => Ending::default(),
             };
         }

@@ -21,6 +21,7 @@ use crate::world::{
 };
 
 use super::adapted::Change;
+use super::cycle;
 use super::diagram::{self, Call, Diagram, Row};
 use super::evidence::{Evidence, NODES_MAX};
 use super::explanation::cited_steps;
@@ -133,6 +134,11 @@ impl Listing {
             outcomes.push(step::outcomes(before, action, after));
             let mut changes = step::changes(before, after);
             changes.results.extend(step::remarks(before, action, after));
+            let is_in_cycle = cycle.is_some_and(|stem| stem < rows[1].step);
+            if is_in_cycle && changes.results.is_empty() && cycle::is_ignored(before, action, after)
+            {
+                changes.results.push("ignored".to_owned());
+            }
             changes
         });
         let start = path.first().map(|(world, _)| step::start(world)).unwrap_or_default();
@@ -161,6 +167,7 @@ impl Listing {
             }
             let evidence = Evidence::of(path, violation);
             listing.reasons = listing.explained(last, violation, &evidence);
+            listing.reasons.extend(cycle::remarks(path, cycle, violation));
             listing.reasons.extend(evidence.also_violated());
             listing.violation = Some((violation.clone(), evidence.reason.clone()));
             listing.has_compared_values = !evidence.compared.is_empty();

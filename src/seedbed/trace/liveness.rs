@@ -97,7 +97,7 @@ pub(super) fn count_copies(path: &mut Path) {
 
 /// Whether a path is a fair cycle, or a single world at which the run ends. It is fair if it takes
 /// every action without a fault, or has a state in which that action is not enabled, or replaces
-/// the timer that would fire.
+/// the timer that would fire. It must also take each outcome of its fair choices.
 fn is_fair(cycle: &Path) -> bool {
     let (Some((first, _)), Some((last, _))) = (cycle.first(), cycle.last()) else { return false };
     let space = Space::with(&first.system.instance, Resends::Counted);
@@ -111,14 +111,16 @@ fn is_fair(cycle: &Path) -> bool {
         let enabled = steps(world);
         owed.retain(|step| enabled.contains(step));
         if let Some(action) = action.as_ref().filter(|action| !action.is_fault()) {
-            owed.remove(&action.kind);
+            let is_tick = matches!(action.kind, TransitionKind::Tick(_));
+            owed.remove(if is_tick { &TransitionKind::Tick(1) } else { &action.kind });
             let next = world.next_state(action).expect("a path can be replayed");
             for (node, timer) in &next.waiting.replaced {
                 owed.remove(&TransitionKind::Fire(*node, *timer));
             }
         }
     }
-    first == last && owed.is_empty()
+    let actions = Vec::from_iter(cycle.iter().filter_map(|(_, action)| action.clone()));
+    first == last && owed.is_empty() && first.is_fair_to_choices(&actions)
 }
 
 fn sets_mark(path: &Path, wanted: &str) -> bool {

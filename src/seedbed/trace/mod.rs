@@ -10,6 +10,7 @@ mod alignment;
 mod broken;
 mod causes;
 mod counterpart;
+pub(crate) mod cycle;
 #[doc(hidden)]
 pub mod diagram;
 #[doc(hidden)]
@@ -22,6 +23,7 @@ pub mod external;
 #[doc(hidden)]
 pub mod feasible;
 pub(crate) mod file;
+pub(crate) mod goals;
 #[doc(hidden)]
 pub mod itf;
 #[doc(hidden)]
@@ -159,7 +161,8 @@ pub(crate) fn replay_recorded(
 ) -> Result<ReplayedRun, BadTrace> {
     let mut replayed = replay_steps(instance, trace)?;
     replayed.cycle = cycle.filter(|cycle| *cycle + 1 < replayed.path.len());
-    if replayed.cycle.is_some() {
+    let repeats = |stem: usize| replayed.path[stem].0 == replayed.path[replayed.path.len() - 1].0;
+    if replayed.cycle.is_some_and(|stem| !repeats(stem)) {
         liveness::count_copies(&mut replayed.path);
     }
     let Some(named) = recorded else { return Ok(replayed) };
@@ -222,8 +225,8 @@ impl ReplayedRun {
         };
         let instance = Arc::clone(&self.path[0].0.system.instance);
         if ending::has_ending(&instance, violation) {
+            let ending = ending::Ending::of(&self.path, violation);
             let mut world = self.path.pop().expect("a path has an end").0;
-            let ending = ending::Ending::of(&world, violation);
             self.cycle = ending.cycle.map(|stem| self.path.len() + stem);
             for action in ending.actions {
                 let next = world.next_state(&action).expect("an enabled action can be done");
@@ -258,12 +261,15 @@ impl ReplayedRun {
         let found =
             liveness.find_map(|liveness| liveness::violated_by(&self.path, self.cycle, liveness));
         let found = found.or_else(|| liveness::livelock(&self.path, self.cycle?, property));
+        let found = found.or_else(|| goals::missed_in_views(&self.path, self.cycle?, property));
+        let found = found.or_else(|| (property == CALLS_RETURN).then(|| self.open_calls(named))?);
         // A run of the simulator ends before the cycle.
-        let end = self.path.last().filter(|_| self.cycle.is_none());
-        let found = found.or_else(|| end?.0.never_stabilizes(property));
-        if found.is_some() || property != CALLS_RETURN {
-            return found;
-        }
+        let missed = || Some(goals::missed_after_path(&self.path, property)?.violation(property));
+        found.or_else(|| self.cycle.is_none().then(missed)?)
+    }
+
+    /// The violation by the calls that are open at the end of the run.
+    fn open_calls(&self, named: &Finding) -> Option<Finding> {
         // A run of the simulator need not come back to an earlier state.
         let hangs = || self.path.last().and_then(|(end, _)| end.calls_that_hang());
         let unanswered = || liveness::unanswered_at_end(&self.path);

@@ -28,13 +28,14 @@ use crate::check::{self, CheckOptions, CheckOutcome};
 use crate::process;
 use crate::trace::substitute;
 use crate::world::{
-    CALLS_RETURN, Evaluator, Finding, Instance, Settings, Transition, TransitionKind, Work, World,
+    CALLS_RETURN, Cause, Evaluator, Finding, Goal, Instance, Settings, Transition, TransitionKind,
+    Work, World,
 };
 
 use super::metered::{has_long_eager_chains, metered};
 use super::saved::{Step, Successor};
 use super::substitute::take_nearest;
-use super::{BadTrace, lenient_replay};
+use super::{BadTrace, goals, lenient_replay};
 use same_bug::Bug;
 pub(crate) use worlds::Least;
 use worlds::Worlds;
@@ -198,8 +199,10 @@ fn violating(instance: &Arc<Instance>, steps: &[impl Step]) -> Result<FailingRun
     let actions = replayed.actions();
     let (end, _) = replayed.path.last().expect("a path has an end");
     let violation = replayed.violation.or_else(|| end.calls_that_hang());
-    let mut persistence = end.system.instance.persistence();
-    let violation = violation.or_else(|| persistence.find_map(|(_, it)| end.never_stabilizes(it)));
+    let missed = |goal: Goal| {
+        Some(goals::missed_after_path(&replayed.path, goal.name)?.violation(goal.name))
+    };
+    let violation = violation.or_else(|| Goal::all(instance).find_map(missed));
     let violation = violation.ok_or(Unshrinkable::NothingBroken)?;
     Ok(FailingRun { settings: instance.settings().clone(), actions, violation })
 }
@@ -433,11 +436,19 @@ impl<'a> Shrinker<'a> {
             }
         }
         let end = states.last().unwrap_or_else(|| &self.states[shared - 1]);
+        let property = &self.search.bug.property;
         let violation = match violation {
             Some(violation) => violation,
-            None if self.search.bug.property == CALLS_RETURN => end.calls_that_hang()?,
+            None if *property == CALLS_RETURN
+                && self.best.violation.cause != Cause::RepeatedView =>
+            {
+                end.calls_that_hang()?
+            }
             None if self.search.bug.may_show_at_rest() => self.evaluator.at_rest(end)?,
-            None => end.never_stabilizes(&self.search.bug.property)?,
+            None => {
+                let worlds = Vec::from_iter(self.states[..shared].iter().chain(&states));
+                goals::missed_after(&worlds, &actions, property)?.violation(property)
+            }
         };
         let is_real = !self.search.worlds.work.is_exceeded();
         (is_real && self.search.bug.is_like(&violation)).then_some(Candidate {

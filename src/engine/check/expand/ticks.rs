@@ -31,7 +31,7 @@ impl Ticks {
     /// Starts with an empty cache; `None` if no time passes in this world.
     pub fn new(shared: &Shared) -> Option<Ticks> {
         shared.instance.timed().then(|| Ticks {
-            number: shared.interner_mut().number_of(TransitionKind::Tick(1), &[]),
+            number: shared.interner_mut().number_of(TransitionKind::Tick(1)),
             parts: (0..shared.parts()).map(|_| SharedMemo::default()).collect(),
             flights: SharedMemo::default(),
             locals: (0..shared.layout.nodes).map(|_| SharedMemo::default()).collect(),

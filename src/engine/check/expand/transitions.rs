@@ -474,7 +474,7 @@ fn change_of(shared: &Shared, world: &World, action: &Transition, next: &World) 
     }
     let mut interner = shared.interner_mut();
     let sent = interner.intern_flights(next);
-    let (number, marks) = (interner.step_of(action, next), shared.liveness_marks(next));
+    let (number, marks) = (interner.step_of(world, action, next), shared.liveness_marks(next));
     Change {
         parts,
         deltas: Vec::new(),

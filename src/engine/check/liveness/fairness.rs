@@ -11,12 +11,17 @@
 use std::collections::HashMap;
 
 use crate::check::state::ids::StepNumber;
+use crate::check::state::interner::FairStep;
 use crate::check::state::shared::Shared;
-use crate::world::TransitionKind;
+use crate::world::{Transition, TransitionKind};
 
 /// The number of an obligation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Obligation(u32);
+
+/// The number of a fair choice's outcome, which is an event with a list of choices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Outcome(u32);
 
 /// The obligations that each step discharges.
 #[derive(Default)]
@@ -26,17 +31,25 @@ pub struct Fairness {
     /// The action of each obligation, and the obligation of each action.
     actions: Vec<TransitionKind>,
     obligations: HashMap<TransitionKind, Obligation>,
+    /// For each step of the interner, its outcome if it makes a fair choice.
+    outcome_of_step: Vec<Option<Outcome>>,
+    outcomes: HashMap<Transition, Outcome>,
 }
 
 impl Fairness {
     /// Learns the steps that were interned since the last call.
     pub fn update(&mut self, shared: &Shared) {
         for step in &shared.interner().steps.values()[self.steps.len()..] {
-            let (kind, replaced) = &**step;
+            let FairStep { event, replaced, outcome } = &**step;
             let timers = replaced.iter().map(|(node, timer)| TransitionKind::Fire(*node, *timer));
-            let actions = std::iter::once(*kind).chain(timers);
+            let actions = std::iter::once(*event).chain(timers);
             let discharged = actions.map(|action| self.obligation_of(action)).collect();
             self.steps.push(discharged);
+            self.outcome_of_step.push((!outcome.is_empty()).then(|| {
+                let new = Outcome(self.outcomes.len() as u32);
+                let action = Transition { choices: outcome.clone(), ..Transition::from(*event) };
+                *self.outcomes.entry(action).or_insert(new)
+            }));
         }
     }
 
@@ -59,6 +72,14 @@ impl Fairness {
     /// The obligation that is a step's own action; `None` for a fault.
     pub fn obligation(&self, step: StepNumber) -> Option<Obligation> {
         step.index().map(|index| self.steps[index][0])
+    }
+
+    pub fn has_fair_choices(&self) -> bool {
+        !self.outcomes.is_empty()
+    }
+
+    pub fn outcome(&self, step: StepNumber) -> Option<Outcome> {
+        *self.outcome_of_step.get(step.index()?)?
     }
 
     pub fn discharges(&self, step: StepNumber, obligation: Obligation) -> bool {

@@ -242,12 +242,12 @@ impl<'a> Graph<'a> {
     pub fn components(
         &self,
         inside: impl Fn(State) -> bool,
-        goes: impl Fn(&Edge) -> bool,
+        goes: impl Fn(State, &Edge) -> bool,
         take: impl FnMut(&[State]),
     ) {
         let edge = |state: State, n: usize| {
             let edge = self.edges(state).get(n)?;
-            Some((goes(edge) && inside(edge.to)).then_some(edge.to))
+            Some((goes(state, edge) && inside(edge.to)).then_some(edge.to))
         };
         let roots = self.states().filter(|state| inside(*state));
         scc::components(self.first.len(), roots, edge, take);

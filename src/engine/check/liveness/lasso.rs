@@ -15,6 +15,7 @@ use crate::check::state::shared::{MARKS_MAX, Shared};
 use crate::world::panics::catch;
 use crate::world::{Cause, FINAL_PHASE, Finding, Liveness, Node, Transition, WELL_FORMED, World};
 
+use super::fair_choices::{self, Banned};
 use super::fair_sccs::Property;
 use super::fairness::Obligation;
 use super::graph::{Back, Edge, FAR, Graph, State};
@@ -56,12 +57,12 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
 }
 
 /// Whether a fair run may stay in a component in which a property is not fulfilled. That needs no
-/// path in the world, so the graph may lack states.
+/// path in the world, so the graph may lack states. No choice counts as fair then.
 pub fn has_violating_scc<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
     let properties = Property::all(&shared.instance);
     let mut checkers = properties.map(|property| LivenessChecker::new(shared, graph, property));
     shared.liveness_mark_count() > MARKS_MAX
-        || checkers.any(|checker| checker.fair_sccs().iter().any(|scc| *scc > 0))
+        || checkers.any(|checker| checker.fair_sccs(&Banned::default()).iter().any(|scc| *scc > 0))
 }
 
 /// A fair run in which the nodes change for ever, although no client has a call to make.
@@ -159,7 +160,7 @@ impl<'a> LivenessChecker<'a> {
         let panics = self.graph.states().filter(panics).map(|state| (0, state));
         let near = self.back.distances(panics.collect(), |_, _| true);
         let mut walk = Walk::to_nearest(self, &near)?;
-        walk.down(&near, |_| true);
+        walk.down(&near, |_, _| true);
         Some(Lasso { violation: violation(&walk.world)?, trace: walk.trace, cycle: None })
     }
 
@@ -190,41 +191,43 @@ impl<'a> LivenessChecker<'a> {
 
     /// For each state the number of its component, from 1, if a fair run may stay there for ever
     /// and violate the property; otherwise 0.
-    fn fair_sccs(&self) -> Vec<u32> {
+    fn fair_sccs(&self, banned: &Banned) -> Vec<u32> {
         let mut fair_sccs = vec![0; self.open.len()];
         let mut number = 0;
         let inside = |state: State| self.open[state as usize];
-        self.graph.components(
-            inside,
-            |edge| self.goes(edge),
-            |members| {
-                number += 1;
+        let goes =
+            |from: State, edge: &Edge| self.goes(edge) && !banned.has(self.graph, from, edge);
+        self.graph.components(inside, goes, |members| {
+            number += 1;
+            for state in members.iter() {
+                fair_sccs[*state as usize] = number;
+            }
+            let stays =
+                |from, edge: &Edge| fair_sccs[edge.to as usize] == number && goes(from, edge);
+            let changes = members.iter().any(|state| self.changes_enough(members[0], *state));
+            let may_begin = members.iter().any(|state| self.may_begin_cycle(*state));
+            if !changes || !may_begin || !self.is_fair(members, stays) {
                 for state in members.iter() {
-                    fair_sccs[*state as usize] = number;
+                    fair_sccs[*state as usize] = 0;
                 }
-                let stays = |edge: &&Edge| fair_sccs[edge.to as usize] == number && self.goes(edge);
-                let changes = members.iter().any(|state| self.changes_enough(members[0], *state));
-                let may_begin = members.iter().any(|state| self.may_begin_cycle(*state));
-                if !changes || !may_begin || !self.is_fair(members, stays) {
-                    for state in members.iter() {
-                        fair_sccs[*state as usize] = 0;
-                    }
-                }
-            },
-        );
+            }
+        });
         fair_sccs
     }
 
     /// Whether a fair run may stay in a component, by the edges that stay there.
-    fn is_fair(&self, members: &[State], stays: impl Fn(&&Edge) -> bool) -> bool {
+    fn is_fair(&self, members: &[State], stays: impl Fn(State, &Edge) -> bool + Copy) -> bool {
         let obligations = members.iter().map(|state| self.graph.obligations_of(*state));
-        let inner_edges = members.iter().flat_map(|state| self.graph.edges(*state)).filter(stays);
+        let inner_edges = members.iter().flat_map(|state| {
+            self.graph.edges(*state).iter().filter(move |edge| stays(*state, edge))
+        });
         self.graph.fairness.is_fair(obligations, inner_edges.map(|edge| edge.step), self.may_end)
     }
 
     /// A shortest lasso that violates the property.
     fn lasso(&self) -> Option<Lasso> {
-        let fair_sccs = self.fair_sccs();
+        let banned = Banned::of(self.graph, &self.open, &|edge| self.goes(edge));
+        let fair_sccs = self.fair_sccs(&banned);
         let caught = self.graph.states().filter(|state| fair_sccs[*state as usize] > 0);
         let caught = caught.filter(|state| self.may_begin_cycle(*state));
         let caught: Vec<_> = caught.map(|state| (0, state)).collect();
@@ -243,10 +246,10 @@ impl<'a> LivenessChecker<'a> {
         while !is_triggered(walk.state) {
             walk.step(|from, edge| before[edge.to as usize] == before[from as usize] - 1);
         }
-        walk.down(&triggered, |_| true);
+        walk.down(&triggered, |_, _| true);
         let stem = walk.trace.len() - 1;
         let (begin, before) = (walk.state, walk.edges.len());
-        self.walk_cycle(&mut walk, &fair_sccs);
+        self.walk_cycle(&mut walk, &fair_sccs, &banned);
         self.cut_loops(begin, walk.edges.split_off(before), &mut walk.trace);
         let length = walk.trace.len() - 1 - stem;
         let cause = if self.contents.is_some() { Cause::NeverQuiescent } else { Cause::NoProgress };
@@ -255,11 +258,14 @@ impl<'a> LivenessChecker<'a> {
     }
 
     /// Walks, within a component, a cycle that discharges every fairness obligation: it takes the
-    /// action, or visits a state in which the action is not enabled.
-    fn walk_cycle(&self, walk: &mut Walk<'_, '_>, fair_sccs: &[u32]) {
-        let begin = walk.state;
-        let stays = |edge: &Edge| {
-            fair_sccs[edge.to as usize] == fair_sccs[begin as usize] && self.goes(edge)
+    /// action, or visits a state in which the action is not enabled. It also takes each outcome of
+    /// its fair choices.
+    fn walk_cycle(&self, walk: &mut Walk<'_, '_>, fair_sccs: &[u32], banned: &Banned) {
+        let (begin, stem) = (walk.state, walk.edges.len());
+        let stays = |from: State, edge: &Edge| {
+            fair_sccs[edge.to as usize] == fair_sccs[begin as usize]
+                && self.goes(edge)
+                && !banned.has(self.graph, from, edge)
         };
         let is_member = |state: &State| fair_sccs[*state as usize] == fair_sccs[begin as usize];
         let members = Vec::from_iter(self.graph.states().filter(is_member));
@@ -267,7 +273,7 @@ impl<'a> LivenessChecker<'a> {
             let goals = members.iter().filter(|state| goal(**state)).map(|state| (0, *state));
             self.back.distances(goals.collect(), |from, to| {
                 fair_sccs[from as usize] == fair_sccs[begin as usize]
-                    && self.graph.edges(from).iter().any(|edge| edge.to == to && stays(edge))
+                    && self.graph.edges(from).iter().any(|edge| edge.to == to && stays(from, edge))
             })
         };
         let machine = &*self.shared.instance.machine;
@@ -276,15 +282,16 @@ impl<'a> LivenessChecker<'a> {
         let mut pending: Vec<_> = self.obligations(begin).into_iter().collect();
         pending.sort_by_cached_key(words);
         while let Some(obligation) = pending.first().copied() {
-            let done = |edge: &Edge| self.discharges(edge, obligation) && stays(edge);
+            let done = |from, edge: &Edge| self.discharges(edge, obligation) && stays(from, edge);
             let near = near(&|state| {
-                !self.has_obligation(state, obligation) || self.graph.edges(state).iter().any(done)
+                !self.has_obligation(state, obligation)
+                    || self.graph.edges(state).iter().any(|edge| done(state, edge))
             });
             while pending.contains(&obligation) {
                 let distance = near[walk.state as usize];
-                let edge = walk.step(|_, edge| match distance {
-                    0 => done(edge),
-                    _ => stays(edge) && near[edge.to as usize] == distance - 1,
+                let edge = walk.step(|from, edge| match distance {
+                    0 => done(from, edge),
+                    _ => stays(from, edge) && near[edge.to as usize] == distance - 1,
                 });
                 pending.retain(|obligation| {
                     !self.discharges(&edge, *obligation)
@@ -294,7 +301,23 @@ impl<'a> LivenessChecker<'a> {
         }
         // `cut_loops` takes this detour out again if the cycle has a change without it.
         walk.down(&near(&|state| self.changes_enough(begin, state)), stays);
-        walk.down(&near(&|state| state == begin), stays);
+        let to_begin = near(&|state| state == begin);
+        loop {
+            walk.down(&to_begin, stays);
+            let omitted = fair_choices::omitted(self.graph, begin, &walk.edges[stem..]);
+            if omitted.is_empty() {
+                break;
+            }
+            let takes = |from, edge: &Edge| {
+                let outcome = self.graph.fairness.outcome(edge.step);
+                outcome.is_some_and(|it| omitted.contains(&it)) && stays(from, edge)
+            };
+            walk.down(
+                &near(&|from| self.graph.edges(from).iter().any(|it| takes(from, it))),
+                stays,
+            );
+            walk.step(takes);
+        }
     }
 
     /// Leaves out the loops of a cycle without which it is still fair, the longest first. `edges`
@@ -309,6 +332,7 @@ impl<'a> LivenessChecker<'a> {
             };
             edges.iter().any(|edge| self.changes_enough(begin, edge.to))
                 && obligations.iter().all(|obligation| discharged(*obligation))
+                && fair_choices::omitted(self.graph, begin, edges).is_empty()
         };
         let stem = trace.len() - edges.len();
         let mut first = 0;
@@ -338,7 +362,7 @@ impl<'a> LivenessChecker<'a> {
         let lost = self.graph.states().filter(is_lost);
         let near = self.back.distances(lost.map(|state| (0, state)).collect(), |_, _| true);
         let mut walk = Walk::to_nearest(self, &near)?;
-        walk.down(&near, |_| true);
+        walk.down(&near, |_, _| true);
         let reason = format!("after the last step, \"{mark}\" can't be reached without a fault");
         let violation = Finding::new(self.name, Cause::NoProgress, reason);
         Some(Lasso { violation, trace: walk.trace, cycle: None })
@@ -369,7 +393,7 @@ impl<'j, 'a> Walk<'j, 'a> {
     fn step(&mut self, pick: impl Fn(State, &Edge) -> bool) -> Edge {
         let LivenessChecker { shared, graph, .. } = self.checker;
         let found = shared.space.successors(&self.world).find_map(|(action, next)| {
-            let number = shared.interner_mut().step_of(&action, &next);
+            let number = shared.interner_mut().step_of(&self.world, &action, &next);
             // The world can lose a dead message, and the graph can't.
             let to = graph.state_of(&next)?;
             let edge = Edge { to, step: number, marks: shared.liveness_marks(&next) };
@@ -383,10 +407,10 @@ impl<'j, 'a> Walk<'j, 'a> {
     }
 
     /// Walks to a state with distance 0, along accepted edges.
-    fn down(&mut self, near: &[u32], goes: impl Fn(&Edge) -> bool) {
+    fn down(&mut self, near: &[u32], goes: impl Fn(State, &Edge) -> bool) {
         while near[self.state as usize] > 0 {
             let distance = near[self.state as usize];
-            self.step(|_, edge| goes(edge) && near[edge.to as usize] == distance - 1);
+            self.step(|from, edge| goes(from, edge) && near[edge.to as usize] == distance - 1);
         }
     }
 }

@@ -9,9 +9,11 @@
 //!
 //! The `graph` of all states is built only for a counterexample to a liveness property, for
 //! livelocks, and for the property `always_reachable`. There `lasso` finds a shortest stem and a
-//! cycle. The graph knows states by their `numbering`.
+//! cycle. The graph knows states by their `numbering`. Only the graph knows `fair_choices`, so
+//! it is also built for a property that holds only with them.
 
 pub(super) mod answers;
+mod fair_choices;
 pub(super) mod fair_sccs;
 mod fairness;
 pub(super) mod graph;

@@ -6,9 +6,9 @@
 //! with the rarest new feature wins.
 
 use crate::check::state::keys::KeyTable;
+use crate::world::Random;
 
 use super::features::{Feature, Features, KINDS, NewFeatures};
-use super::random::Random;
 use super::spending::Spending;
 
 /// The largest sample from which a state is expanded, and from which a walk starts.

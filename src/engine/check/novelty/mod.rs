@@ -24,7 +24,6 @@
 
 mod archive;
 mod features;
-mod random;
 mod replay;
 mod round;
 mod shapes;
@@ -36,7 +35,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::world::{Cause, Instance};
+use crate::world::{Cause, Instance, Random};
 
 use super::bfs::{Sink, Worker as _};
 use super::expand::cache::TransitionInfo;
@@ -47,7 +46,6 @@ use super::worker::Worker;
 use super::{CheckOptions, CheckOutcome, SearchEvidence, SearchResult, Stop};
 use archive::{Archive, StateId};
 use features::{Features, Kind, NewFeatures};
-use random::Random;
 use replay::Counterexample;
 use round::Meter;
 use spending::Spending;

@@ -8,9 +8,8 @@ use crate::check::bfs::Sink;
 use crate::check::expand::cache::{Span, TransitionInfo};
 use crate::check::worker::Worker;
 use crate::protocol::NodeId;
-use crate::world::{Component, Part, Topic, digest_of};
+use crate::world::{Component, Part, Random, Topic, digest_of};
 
-use super::random::Random;
 use super::spending::budgets;
 
 /// The classes of steps. Every step is in exactly one.

@@ -287,6 +287,7 @@ impl Model for Recorder {
         fn keeps_states() -> bool;
         fn disagreement() -> Option<String>;
         fn clock_use() -> ClockUse;
+        fn is_fair(input: Input) -> bool;
         fn depends_on_horizon() -> bool;
         fn is_deployable() -> bool;
         fn write(sort: Sort, number: u32) -> Vec<u8>;

@@ -24,6 +24,8 @@ pub struct SearchEvidence {
     pub final_calls: Option<Skip>,
     /// A shortest run to a final call without a result, if there is one.
     pub skipping_run: Vec<Transition>,
+    /// Whether the calls must return, and no cycle can keep one open.
+    pub has_no_cycle: bool,
 }
 
 impl Search<'_> {
@@ -52,7 +54,9 @@ impl Search<'_> {
             all.push(counts);
         }
         let properties = instance.evidence(&mut |n| all[n].clone());
-        Ok(SearchEvidence { properties, ..self.evidence_of_final_calls()? })
+        let has_no_cycle =
+            instance.wants_answers() && !self.peers.scale.all(self.may_cycle(true)).contains(&true);
+        Ok(SearchEvidence { properties, has_no_cycle, ..self.evidence_of_final_calls()? })
     }
 
     /// For each number of running nodes, how many states have it.

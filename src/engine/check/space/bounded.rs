@@ -4,7 +4,7 @@
 
 use crate::protocol::NodeId;
 use crate::world::{
-    InFlightMessage, Input, Interval, Status, StepEffect, World, keep_copies, with_answers,
+    InFlightMessage, Input, Interval, Probe, Status, StepEffect, World, keep_copies, with_answers,
 };
 
 /// Whether `flights` has more than `most` copies of some message. Equal messages must be adjacent.
@@ -39,12 +39,18 @@ pub fn sent_again(
 }
 
 /// The messages that a node sends after an input, if nothing else changes, and nothing is left to
-/// chance.
+/// chance. A fair choice has each of its outcomes again and again, so all of them count.
 fn only_sent(world: &World, from: NodeId, input: Input) -> Vec<InFlightMessage> {
     if world.system.node(from).status != Status::Up {
         return Vec::new();
     }
-    let probe = world.probes(from, input).next().expect("there is a first list of choices");
+    let is_fair = world.system.instance.machine.is_fair(input);
+    let probes = world.probes(from, input).take_while(|probe| is_fair || probe.taken.is_empty());
+    probes.flat_map(|probe| only_sent_by(probe, world, from, input)).collect()
+}
+
+/// The messages of one outcome of an input, if it changes nothing else.
+fn only_sent_by(probe: Probe, world: &World, from: NodeId, input: Input) -> Vec<InFlightMessage> {
     let is_armed = |timer| world.waiting.timers_of(from).iter().any(|it| it.timer == timer);
     let (mut sent, mut is_armed_again) = (Vec::new(), !matches!(input, Input::Fired(_)));
     for effect in probe.effects {
@@ -59,6 +65,5 @@ fn only_sent(world: &World, from: NodeId, input: Input) -> Vec<InFlightMessage> 
             _ => return Vec::new(),
         }
     }
-    let changes = probe.changes_state || !probe.taken.is_empty() || !is_armed_again;
-    if changes { Vec::new() } else { sent }
+    if probe.changes_state || !is_armed_again { Vec::new() } else { sent }
 }

@@ -85,6 +85,16 @@ impl<T: Eq + Hash, I: Id> Table<T, I> {
     }
 }
 
+/// What fairness needs to know of a step.
+#[derive(PartialEq, Eq, Hash)]
+pub struct FairStep {
+    pub event: TransitionKind,
+    /// The timers that the step arms anew or disarms.
+    pub replaced: Vec<(NodeId, Timer)>,
+    /// The step's choices if they are the outcome of a fair choice, or else none.
+    pub outcome: Vec<u32>,
+}
+
 /// The tables of all types.
 pub struct Interner {
     instance: Arc<Instance>,
@@ -95,9 +105,8 @@ pub struct Interner {
     pub parts: Vec<Table<Component, ValueId>>,
     /// The messages in flight.
     pub flights: Table<InFlightMessage, MsgId>,
-    /// The steps without a fault, for liveness properties: the action, and the timers that it
-    /// replaced.
-    pub steps: Table<(TransitionKind, Vec<(NodeId, Timer)>)>,
+    /// The steps without a fault, for liveness properties.
+    pub steps: Table<FairStep>,
     /// Why the scenario's symmetry is refuted, if it is.
     pub refuted: Option<Stop>,
 }
@@ -136,23 +145,26 @@ impl Interner {
         ids
     }
 
-    /// The number of the step that led to this world: 0 for a fault, and 1 for any other step if
-    /// there are no liveness properties. The action's choices don't matter, because fairness
-    /// demands no particular choice.
-    pub fn step_of(&mut self, action: &Transition, next: &World) -> StepNumber {
+    /// The number of a step from one world to the next: 0 for a fault, and 1 for any other step if
+    /// there are no liveness properties.
+    pub fn step_of(&mut self, world: &World, action: &Transition, next: &World) -> StepNumber {
         if action.is_fault() {
-            StepNumber::FAULT
-        } else {
-            self.number_of(action.kind, &next.waiting.replaced)
+            return StepNumber::FAULT;
+        } else if !self.numbers_steps {
+            return StepNumber::NO_FAULT;
         }
+        let (replaced, outcome) =
+            (next.waiting.replaced.clone(), world.fair_outcome(action).to_vec());
+        StepNumber::at(self.steps.intern(FairStep { event: action.kind, replaced, outcome }))
     }
 
-    /// The number of a step without a fault that replaces these timers.
-    pub fn number_of(&mut self, kind: TransitionKind, replaced: &[(NodeId, Timer)]) -> StepNumber {
+    /// The number of a step that runs no handler with an effect.
+    pub fn number_of(&mut self, event: TransitionKind) -> StepNumber {
         if !self.numbers_steps {
             return StepNumber::NO_FAULT;
         }
-        StepNumber::at(self.steps.intern((kind, replaced.to_vec())))
+        let (replaced, outcome) = Default::default();
+        StepNumber::at(self.steps.intern(FairStep { event, replaced, outcome }))
     }
 
     /// Counts all values that have an id by now.

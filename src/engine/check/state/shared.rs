@@ -110,7 +110,7 @@ impl Shared {
 
     /// The number of a step that only takes messages away.
     pub fn number_of(&self, kind: TransitionKind) -> StepNumber {
-        self.interner.write().expect("no thread panics with the interner").number_of(kind, &[])
+        self.interner.write().expect("no thread panics with the interner").number_of(kind)
     }
 
     /// The number of parts of a state.

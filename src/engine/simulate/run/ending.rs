@@ -3,10 +3,9 @@
 use std::hash::Hasher;
 
 use crate::simulate::spread::Spread;
-use crate::world::panics::catch;
 use crate::world::{
-    AtQuiescence, CALLS_RETURN, Cause, Finding, Instance, Persistence, Prospect, Skip, System,
-    Time, Words, no_time_passed, timelock,
+    AtQuiescence, CALLS_RETURN, Cause, Finding, Instance, Prospect, System, Time, Words,
+    no_time_passed, timelock,
 };
 
 use super::{Hashed, Run, Simulator};
@@ -99,7 +98,8 @@ impl Simulator {
         }
         self.run.skipped = self.evidence.skipped(&self.system, &|n| self.evaluator.evaluations(n));
         if self.keeps_log {
-            self.judge_persistence();
+            self.judge_goals();
+            self.search_for_missed_goals();
         }
         self.run.close();
         self.run.spread = Spread::of(&self.fault_events, self.last_reply, self.run.events);
@@ -138,36 +138,6 @@ impl Simulator {
                 let reason = format!("{waiting} after {EVENTS_WAITED} more events");
                 self.run.undecided.get_or_insert(reason);
             }
-        }
-    }
-
-    /// Tests each `eventually_always` property on one fair run that goes on from the last state.
-    fn judge_persistence(&mut self) {
-        for (property, name) in self.instance.persistence() {
-            if self.run.finding.is_some() {
-                return;
-            }
-            let result = match self.instance.machine.keeps_states() {
-                true => {
-                    catch(|| self.queue.world(&*self.machine, &self.system).persistence(property))
-                }
-                false => Ok(Persistence::Undecided("node states can't be compared")),
-            };
-            let why = match result {
-                Ok(Persistence::Holds) => continue,
-                Ok(Persistence::HoldsSoFar) => {
-                    self.run.skipped.push((name, Skip::NoCycle));
-                    continue;
-                }
-                Ok(Persistence::Violated { .. }) => {
-                    self.run.finding = Some(Persistence::violation(name));
-                    return;
-                }
-                Ok(Persistence::Broken) => "a step after the end of the run violates a property",
-                Ok(Persistence::Undecided(why)) => why,
-                Err(_) => "its goal panics after the end of the run",
-            };
-            self.run.undecided.get_or_insert_with(|| format!("\"{name}\" is undecided: {why}"));
         }
     }
 

@@ -105,6 +105,9 @@ impl Simulator {
         {
             self.run.finding = Some(violation);
         }
+        if !self.goals.is_empty() && self.run.finding.is_none() {
+            self.follow_goals();
+        }
     }
 
     /// Gives a state its number among those before it. That shows whether its `Eq` and `Hash`

@@ -82,6 +82,9 @@ pub enum Cause {
     Limit(Limit),
     /// A node exits in every boot, so it never starts again.
     NeverStarts,
+    /// A run misses a goal in many repetitions of a cycle of the scenario's views. It is assumed to
+    /// do so for ever.
+    RepeatedView,
 }
 
 #[doc(hidden)]

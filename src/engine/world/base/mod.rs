@@ -10,6 +10,7 @@ mod limit;
 pub mod panics;
 mod partition;
 mod property;
+mod random;
 mod renaming;
 
 pub use copies::{keep_copies, with_answers};
@@ -21,4 +22,5 @@ pub use interval::Interval;
 pub use limit::Limit;
 pub use partition::{Partition, PartitionKind};
 pub use property::{CALLS_RETURN, Expect, Kind, Liveness, Property};
+pub(crate) use random::Random;
 pub use renaming::Renaming;

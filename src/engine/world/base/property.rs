@@ -25,17 +25,17 @@ pub enum Kind {
     /// The quiescent system: faults have stopped, everything has healed, and one more fair round
     /// changes nothing.
     Quiescent,
-    /// Whole runs: a liveness property. Only the checker can judge it.
+    /// Whole runs: a liveness property. Only the checker can prove it.
     Liveness(Liveness),
 }
 
 /// What every fair run must do, or be able to do.
 ///
-/// Only an infinite run violates a liveness property. No single state shows that, and no run of the
-/// simulator, which ends. The checker decides it once it has all states. It assumes weak
-/// fairness: an action that stays enabled eventually happens. That covers each message's arrival,
-/// each timer, each client's next call, the passing of time and the end of faults. It covers no
-/// fault and no particular choice.
+/// No single state violates a liveness property, but only a run that ends or goes on for ever. The
+/// checker decides it once it has all states. It assumes weak fairness: an action that stays
+/// enabled eventually happens. That covers each message's arrival, each timer, each client's next
+/// call, the passing of time and the end of faults. It covers no fault, and only the choices that
+/// the scenario declares fair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
     /// The run reaches a state where the property holds.

@@ -82,7 +82,7 @@ impl<I: Interpreter> Settling<I> {
         self.scheduler.obligations.clear();
         for (timer, wait) in self.world.waiting.armed() {
             self.armed.push(timer);
-            self.scheduler.obligations.push(Obligation { timer, tried: 0, ticks: wait.life() });
+            self.scheduler.obligations.push(Obligation::new(timer, 0, wait.life()));
         }
         // The round lasts until each message can arrive, the clocks stop, and the partition may
         // heal.
@@ -227,6 +227,9 @@ impl<I: Interpreter> Settling<I> {
                 due.push(timer);
             }
         }
+        for preempted in scheduler.obligations.iter().filter(|it| it.was_preempted) {
+            due.sort_by_key(|timer| *timer != preempted.timer);
+        }
         self.steps_left = self.steps_left.saturating_sub(due.len());
         for timer in due.drain(..) {
             self.fire(timer);
@@ -240,10 +243,15 @@ impl<I: Interpreter> Settling<I> {
         firings.clear();
         self.interpreter.firings(&self.world, timer.0, firings);
         firings.retain(|action| action.kind == TransitionKind::Fire(timer.0, timer.1));
+        let owed = self.scheduler.obligation_of(timer);
         // The number of choices depends on the state, and an earlier step may have disarmed the
         // timer.
-        let Some(last) = firings.len().checked_sub(1) else { return };
-        let owed = self.scheduler.obligation_of(timer);
+        let Some(last) = firings.len().checked_sub(1) else {
+            if let Some(owed) = owed {
+                self.scheduler.obligations[owed].was_preempted = true;
+            }
+            return;
+        };
         let tried = owed.map_or(0, |n| self.scheduler.obligations[n].tried.min(last));
         let firing = firings.swap_remove(tried);
         self.act(firing);
@@ -252,8 +260,7 @@ impl<I: Interpreter> Settling<I> {
         if tried < last
             && let Some(wait) = self.world.waiting.wait(&timer)
         {
-            let again = Obligation { timer, tried: tried + 1, ticks: wait.life() };
-            self.scheduler.obligations[owed] = again;
+            self.scheduler.obligations[owed] = Obligation::new(timer, tried + 1, wait.life());
         } else {
             self.scheduler.obligations.remove(owed);
         }

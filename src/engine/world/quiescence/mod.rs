@@ -7,19 +7,19 @@
 //! the clocks stop at some time, because a node that records the time would change for ever. So a
 //! violation in the quiescent state is a real one if no step depends on the stopped clocks.
 
+mod continuation;
 mod fair_round;
 mod final_phase;
 mod interpreter;
 mod open_calls;
-mod persistence;
 mod scheduler;
 mod search_budget;
 mod timelock;
 
+pub(crate) use continuation::Continuation;
 pub(crate) use final_phase::{FinalCallDue, MissingFinalCalls};
 pub(crate) use interpreter::{Interpreter, Point, Uncached};
 pub use open_calls::{Prospect, unanswered_calls};
-pub use persistence::Persistence;
 pub(crate) use scheduler::Scheduler;
 pub use search_budget::{Effort, Work};
 pub use timelock::{STEPS_AT_ONCE, Time};
@@ -273,7 +273,7 @@ impl World {
 
     /// The messages that will arrive. Those to a node that never joins wait for ever, and so do
     /// those that a lasting partition holds.
-    fn arriving(&self) -> impl Iterator<Item = &InFlightMessage> {
+    pub(crate) fn arriving(&self) -> impl Iterator<Item = &InFlightMessage> {
         let flights = self.waiting.flights.iter();
         let arrives = |flight: &&InFlightMessage| {
             self.system.node(flight.to).status == Status::Up && !self.is_held(flight)

@@ -13,6 +13,15 @@ pub(super) struct Obligation {
     /// The remaining ticks until the timer must have fired. If it is always rearmed before it
     /// fires, like a failure detector's, the obligation expires then.
     pub ticks: u32,
+    /// Whether the timer was due, but another one has fired first and rearmed it. Then it goes
+    /// first the next time, or else the round might never end.
+    pub was_preempted: bool,
+}
+
+impl Obligation {
+    pub fn new(timer: NodeTimer, tried: usize, ticks: u32) -> Obligation {
+        Obligation { timer, tried, ticks, was_preempted: false }
+    }
 }
 
 /// The state of the scheduler. Together with the world, it determines all further steps.

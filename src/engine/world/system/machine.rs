@@ -269,6 +269,12 @@ pub trait Model: Machine + Send + Sync {
         true
     }
 
+    /// Whether the scenario declares the choices of the steps with this input fair.
+    #[doc(hidden)]
+    fn is_fair(&self, _input: Input) -> bool {
+        false
+    }
+
     /// The role of each node that has one.
     fn node_roles(&self) -> Vec<Option<String>> {
         Vec::new()

@@ -472,6 +472,9 @@ impl System {
     }
 }
 
+/// Computes a digest of a scenario's view of a system.
+pub type View = Arc<dyn Fn(&System) -> u64 + Send + Sync>;
+
 /// The annotations of one instance's properties.
 #[derive(Clone, Default)]
 pub struct Annotations {
@@ -482,6 +485,10 @@ pub struct Annotations {
     /// The indices of the leads-to properties that stand for `eventually_always`. The negation of
     /// their goal triggers them.
     pub persistence: Vec<usize>,
+    /// Computes a digest of the scenario's `liveness_view`, if it has one.
+    pub view: Option<View>,
+    /// Whether the scenario has `final_calls`, and these list no call.
+    pub lacks_final_calls: bool,
     /// The names of the properties that were added to the scenario, and later removed.
     pub dropped: Vec<&'static str>,
     /// Whether it is no violation if all final calls fail.

@@ -49,8 +49,8 @@ pub struct Check {
     /// [default: 1, and all cores for a search by novelty]
     #[arg(long, short = 'j', visible_alias = "jobs", value_name = "N", value_parser = threads)]
     pub threads: Option<usize>,
-    /// Stops after this many transitions, including those to a known state; after a million or
-    /// more, seeds and the search by novelty get a last try
+    /// Stops after this many transitions, including those to a known state; then seeds and the
+    /// search by novelty get a last try
     #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
     pub max_states: Option<usize>,
     /// Stops at this depth of the search

@@ -1,0 +1,164 @@
+//! Liveness in single runs, for seeds and for a search that can't exhaust its states.
+//!
+//! A run violates a goal if it ends without it, or repeats a fair cycle of states. But terms,
+//! ballots and sequence numbers grow in most livelocks, so no state ever repeats. Then the `shapes`
+//! of the states repeat: they are equal except for their numbers.
+//!
+//! A `path` that returns to a shape has a candidate for a cycle. The `repetition` takes its steps
+//! many times in the real world, and the `growth` names the numbers that this changes. That proves
+//! nothing, since a counter may have a bound that is still further away. So the result is only a
+//! suspicion, unless the scenario declares a view that repeats. Paths come from the fair rounds,
+//! and from a random `search`.
+
+mod growth;
+mod lasso;
+mod path;
+mod repetition;
+mod search;
+mod shapes;
+
+pub use growth::{GrowingNumber, Growth};
+pub use lasso::{Lasso, Recurrence};
+
+use crate::world::base::panics::catch;
+use crate::world::quiescence::Continuation;
+use crate::world::settings::Ignored;
+use crate::world::state::{Goal, World};
+use crate::world::step::{Transition, TransitionKind};
+use crate::world::system::Instance;
+
+use path::Path;
+use repetition::{Choices, Repeater};
+use search::Search;
+
+/// The number of transitions of the search near a state of a seed's run.
+const NEARBY_TRANSITIONS: usize = 150;
+
+/// The number of steps of the fair rounds in which a cycle of shapes is sought.
+const CONTINUED_STEPS_MAX: usize = 2_000;
+
+/// A run is not continued if one of its steps has more lists of choices, because the fair rounds
+/// and the search list them all.
+const OUTCOMES_MAX: u32 = 64;
+
+/// What the fair rounds after a run show about a goal.
+pub enum Outlook {
+    /// The goal is reached. For `eventually_always`, it holds throughout a cycle.
+    Reached,
+    /// The goal of `eventually_always` holds for many rounds, but no state repeats.
+    HoldsSoFar,
+    /// The run misses the goal, or seems to.
+    Missed(Lasso),
+    /// Nothing is known, for this reason.
+    Undecided(&'static str),
+}
+
+impl Goal {
+    /// Continues a run from its last world on one fair schedule without faults.
+    pub(crate) fn outlook(self, last: &World) -> Outlook {
+        let outlook = || match last.continuation(self) {
+            Continuation::Holds => Outlook::Reached,
+            Continuation::HoldsSoFar => Outlook::HoldsSoFar,
+            Continuation::Violated { actions, cycle } => {
+                Outlook::Missed(Lasso { actions, cycle, recurrence: Recurrence::Exact })
+            }
+            Continuation::Endless(actions) => self.outlook_of_endless(last, actions),
+            Continuation::Undecided(reason) => Outlook::Undecided(reason),
+        };
+        catch(outlook).unwrap_or(Outlook::Undecided("its goal panics after the end of the run"))
+    }
+
+    /// Repeats the cycles of shapes or views in a run from a world.
+    fn outlook_of_endless(self, first: &World, actions: Vec<Transition>) -> Outlook {
+        let mut repeater = Repeater::new(&first.system.instance, Choices::AsDeclared);
+        let mut path = Path::new(first.clone(), self, &mut repeater);
+        for action in actions.into_iter().take(CONTINUED_STEPS_MAX) {
+            path.push(action, &mut repeater);
+            if let Some(lasso) = path.lasso(&mut repeater) {
+                return Outlook::Missed(lasso);
+            } else if repeater.has_reached_goal && !self.is_persistence {
+                return Outlook::Reached;
+            } else if repeater.steps > repetition::STEPS {
+                break;
+            }
+        }
+        Outlook::Undecided("its goal is still false at times, and no state repeats")
+    }
+
+    /// Briefly searches the other schedules from a world in which this goal is open. A seed draws
+    /// its choices at random, so all of them count as fair.
+    pub(crate) fn missed_near(self, world: &World) -> Option<Lasso> {
+        let instance = &world.system.instance;
+        let search = || {
+            let mut search = Search::new(instance, Choices::AllFair, 0);
+            search.depth_first(world, self, NEARBY_TRANSITIONS, usize::MAX)
+        };
+        (self.is_open && instance.has_searchable_schedules()).then(|| catch(search).ok()?)?
+    }
+
+    /// The violation that a seed finds after a run with these actions and this last world.
+    pub fn violated_after(self, actions: &[Transition], last: &World) -> Option<Lasso> {
+        if !self.can_follow(&last.system.instance, &mut actions.iter().cloned()) {
+            return None;
+        }
+        match self.outlook(last) {
+            Outlook::Missed(lasso) if lasso.is_violation() => Some(lasso),
+            _ => self.missed_near(last).filter(Lasso::is_violation),
+        }
+    }
+
+    /// Whether a run with these actions is continued for this goal.
+    pub(crate) fn can_follow(
+        self,
+        instance: &Instance,
+        actions: &mut dyn Iterator<Item = Transition>,
+    ) -> bool {
+        self.is_condition()
+            && instance.machine.keeps_states()
+            && (self.is_persistence || instance.checks_all_runs() && !has_wide_choice(actions))
+    }
+
+    /// Searches the runs from some worlds, with faults, for about this many transitions. Each world
+    /// comes with its goal. Returns the index of a world, and a run from there.
+    pub fn search(
+        starts: &[(World, Goal)],
+        seed: u64,
+        transitions: usize,
+    ) -> Option<(usize, Lasso)> {
+        let instance = &starts.first()?.0.system.instance;
+        let search =
+            || Search::new(instance, Choices::AsDeclared, seed).restarts(starts, transitions);
+        instance.has_searchable_schedules().then(|| catch(search).ok()?)?
+    }
+
+    /// What grows in a cycle from a world, if the scenario's view repeats with it many times, and
+    /// this goal is missed.
+    pub fn missed_in_views(self, first: &World, cycle: &[Transition]) -> Option<Lasso> {
+        first.system.instance.machine.annotations().view.as_ref()?;
+        let mut repeater = Repeater::new(&first.system.instance, Choices::AsDeclared);
+        catch(|| repeater.lasso(first, self, cycle)).ok()?.filter(Lasso::is_violation)
+    }
+}
+
+/// Whether some action shows that its step has too many lists of choices.
+pub(crate) fn has_wide_choice(actions: &mut dyn Iterator<Item = Transition>) -> bool {
+    let lists = |it: Transition| it.choices.iter().fold(1, |all, it| (it + 1).saturating_mul(all));
+    // The start is never taken again.
+    actions.filter(|it| it.kind != TransitionKind::Start).any(|action| lists(action) > OUTCOMES_MAX)
+}
+
+impl Instance {
+    /// Whether the liveness properties are about all runs of the world. Two settings omit some.
+    pub(crate) fn checks_all_runs(&self) -> bool {
+        !self.settings().prompt && self.settings().ignored != Ignored::Deferred
+    }
+
+    /// Whether a search of schedules can find a cycle. With many ticks in a unit, the remaining
+    /// times never repeat by chance, and a library's nodes take long to return to an old state.
+    pub(crate) fn has_searchable_schedules(&self) -> bool {
+        self.checks_all_runs()
+            && self.machine.keeps_states()
+            && !self.layers().is_library
+            && (!self.timed() || self.scale() == 1)
+    }
+}

@@ -1,0 +1,168 @@
+//! Tests a goal on one fair run without faults, which goes on from a world until a state repeats.
+//!
+//! The rounds are those that lead to quiescence, but the nodes may change for ever. The clocks keep
+//! running and the budgets stay as they are, so the actions are a run of the world itself.
+
+use crate::protocol::NodeId;
+use crate::world::state::{Goal, World};
+use crate::world::step::Transition;
+
+use super::interpreter::{Interpreter, Point, Uncached};
+use super::{NotQuiescent, Settling};
+
+/// The number of fair rounds after which a run without a cycle ends.
+const ROUNDS: usize = 256;
+
+/// What one fair run shows about a goal.
+pub enum Continuation {
+    /// The goal is reached. For `eventually_always`, it holds in all states of a cycle.
+    Holds,
+    /// The run has no cycle, and the goal of `eventually_always` holds throughout its second half.
+    HoldsSoFar,
+    /// The goal is missed in a cycle, or in the last state of a run that ends.
+    Violated {
+        /// The actions of the run.
+        actions: Vec<Transition>,
+        /// The number of actions before the cycle; `None` if the run ends.
+        cycle: Option<usize>,
+    },
+    /// The run has no cycle, and the goal is false in its second half. These are its actions.
+    Endless(Vec<Transition>),
+    /// Nothing is known, for this reason.
+    Undecided(&'static str),
+}
+
+/// Runs the protocol, and evaluates the goal after each action.
+struct Watching {
+    steps: Uncached,
+    goal: Goal,
+    actions: Vec<Transition>,
+    /// The number of actions before the latest state in which the goal was false.
+    last_false: Option<usize>,
+}
+
+impl Watching {
+    fn evaluate(&mut self, world: &World) {
+        if self.has_reached_goal() {
+            return;
+        }
+        self.goal = self.goal.after(world);
+        if self.goal.is_open {
+            self.last_false = Some(self.actions.len());
+        }
+    }
+
+    /// Whether no later state matters.
+    fn has_reached_goal(&self) -> bool {
+        !self.goal.is_open && !self.goal.is_persistence
+    }
+
+    fn was_false_since(&self, actions: usize) -> bool {
+        self.last_false.is_some_and(|last| last >= actions)
+    }
+}
+
+impl Interpreter for Watching {
+    fn deliveries(
+        &mut self,
+        world: &World,
+        n: usize,
+        actions: &mut Vec<Transition>,
+    ) -> Option<Transition> {
+        let no_op = self.steps.deliveries(world, n, actions);
+        actions.retain(|action| !action.is_fault());
+        no_op.or_else(|| actions.is_empty().then(|| world.no_op_delivery_at(n)).flatten())
+    }
+
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Transition>) {
+        self.steps.firings(world, node, actions);
+        actions.retain(|action| !action.is_fault());
+    }
+
+    fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
+        let has_changed = self.steps.apply(world, action);
+        self.actions.push(action.clone());
+        self.evaluate(world);
+        has_changed
+    }
+
+    fn knows_rest(&mut self, _: Point<'_>) -> bool {
+        self.has_reached_goal()
+    }
+}
+
+impl World {
+    /// What one fair run from this world shows about a goal, which may panic.
+    pub(crate) fn continuation(&self, goal: Goal) -> Continuation {
+        let (steps, actions) = Default::default();
+        let mut watching = Watching { steps, goal, actions, last_false: None };
+        watching.evaluate(self);
+        let mut run = Settling::new(self.clone(), watching);
+        // With a path, the actions name all their choices.
+        (run.path, run.overtime_max) = (Some(Vec::new()), None);
+        run.end_ongoing_faults();
+        // This run has few rounds, and need not become quiescent.
+        run.steps_left = usize::MAX;
+        let (mut snapshot, mut second_half) = (None::<(World, _, usize)>, 0);
+        for round in 0..ROUNDS {
+            let (system, actions) = (&run.world.system, &run.interpreter.actions);
+            if run.interpreter.has_reached_goal() {
+                return Continuation::Holds;
+            } else if system.broken.is_some() {
+                return Continuation::Undecided(
+                    "a step after the end of the run violates a property",
+                );
+            } else if system.may_call() || system.has_final_calls_left() {
+                return Continuation::Undecided("the clients are not done");
+            }
+            // Brent's cycle detection, as on the way to quiescence.
+            if let Some((earlier, next_choice, stem)) = &snapshot
+                && *earlier == run.world
+                && *next_choice == run.scheduler.next_choice
+                && earlier.is_timeless(&actions[*stem..], goal)
+            {
+                if !run.interpreter.was_false_since(*stem) {
+                    return Continuation::Holds;
+                } else if !earlier.is_fair_to_choices(&actions[*stem..]) {
+                    return Continuation::Undecided("the rounds omit an outcome of a fair choice");
+                }
+                let cycle = (*stem < actions.len()).then_some(*stem);
+                return Continuation::Violated { actions: run.interpreter.actions, cycle };
+            }
+            if round == 0 || round.is_power_of_two() {
+                second_half = actions.len();
+                snapshot =
+                    Some((run.world.clone(), run.scheduler.next_choice.clone(), second_half));
+            }
+            match run.fair_round(round) {
+                Ok(_) => run.heal(),
+                Err(_) if run.interpreter.has_reached_goal() => return Continuation::Holds,
+                Err(NotQuiescent::Flooded) => {
+                    return Continuation::Undecided("ever more messages are in flight");
+                }
+                Err(_) => return Continuation::Undecided("time does not advance"),
+            }
+        }
+        if run.interpreter.has_reached_goal() {
+            Continuation::Holds
+        } else if run.interpreter.was_false_since(second_half) {
+            Continuation::Endless(run.interpreter.actions)
+        } else {
+            Continuation::HoldsSoFar
+        }
+    }
+
+    /// Whether neither these actions from this world nor a goal would be different at a later time.
+    pub(crate) fn is_timeless(&self, actions: &[Transition], goal: Goal) -> bool {
+        let mut world = self.clone();
+        if world.system.is_judged_by_time(goal.index) {
+            return false;
+        }
+        !world.system.may_depend_on_time()
+            || actions.iter().all(|action| {
+                !world.depends_on_time(action)
+                    && world.execute(action).is_ok()
+                    && !world.system.is_judged_by_time(goal.index)
+            })
+    }
+}

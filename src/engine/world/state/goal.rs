@@ -1,0 +1,65 @@
+//! A liveness property as it stands in one run.
+
+use crate::world::base::Liveness;
+use crate::world::system::{Instance, Machine, System};
+
+use super::global_state::World;
+
+/// A liveness property that a single run can violate, and whether a run still waits for its goal.
+#[derive(Clone, Copy, Debug)]
+pub struct Goal {
+    /// The index of the property.
+    pub index: usize,
+    /// The name of the property.
+    pub name: &'static str,
+    pub(crate) liveness: Liveness,
+    /// Whether the property is `eventually_always`.
+    pub is_persistence: bool,
+    /// Whether the run has yet to reach the goal. For `eventually_always`, whether the goal is
+    /// false in the last state.
+    pub is_open: bool,
+}
+
+impl Goal {
+    /// The goals of an instance, before the first state of a run.
+    pub fn all(instance: &Instance) -> impl Iterator<Item = Goal> {
+        let of_runs =
+            instance.liveness().filter(|it| !matches!(it.2, Liveness::AlwaysReachable(_)));
+        of_runs.map(|(index, name, liveness)| Goal {
+            index,
+            name,
+            liveness,
+            is_persistence: instance.is_persistence(index),
+            is_open: liveness != Liveness::LeadsTo,
+        })
+    }
+
+    /// Whether the goal is a condition on states, and not a mark.
+    pub fn is_condition(self) -> bool {
+        self.liveness.mark().is_none()
+    }
+
+    /// This goal after a run has entered a world. Its conditions may panic.
+    #[must_use]
+    pub fn after(mut self, world: &World) -> Goal {
+        match self.liveness.mark() {
+            Some(mark) => self.is_open = world.waiting.marks.iter().all(|(_, it)| it.name != mark),
+            None => self.observe(world.system.instance.machine(), &world.system),
+        }
+        self
+    }
+
+    /// Updates a goal that is a condition, for the next state of a run.
+    pub(crate) fn observe(&mut self, machine: &dyn Machine, system: &System) {
+        let is_triggered = self.is_open
+            || self.is_persistence
+            || self.liveness == Liveness::LeadsTo && machine.is_owed(self.index, system);
+        self.is_open = is_triggered && !machine.holds(self.index, system);
+    }
+
+    /// Whether a run that repeats some states for ever violates the property, given for each of
+    /// them whether the goal is open.
+    pub(crate) fn is_missed_in(self, mut are_open: impl Iterator<Item = bool>) -> bool {
+        if self.is_persistence { are_open.any(|it| it) } else { are_open.all(|it| it) }
+    }
+}

@@ -1,0 +1,95 @@
+//! The try of a check that seeks a run which misses the goal of a liveness property.
+
+use std::sync::Arc;
+
+use crate::scenario::AnyScenario;
+use crate::trace::saved::with_start;
+use crate::trace::{Trace, followed};
+use crate::world::panics::catch;
+use crate::world::{Goal, Instance, Recurrence, Transition, World};
+
+use super::novelty::Start;
+use super::suspicion::SuspectedLivelock;
+
+/// The most initial states from which runs are tried.
+const STARTS_MAX: usize = 64;
+
+pub(super) enum MissedGoal {
+    Violated(Box<Trace>),
+    Suspected(SuspectedLivelock),
+}
+
+/// The first actions of a run with its start, and the worlds after them.
+type Beginning = (Vec<Transition>, Vec<World>);
+
+/// The given steps, or else some starts.
+fn beginnings(instance: &Arc<Instance>, steps: &[String]) -> Vec<Beginning> {
+    if steps.is_empty() {
+        let starts = World::initial_states(instance).take(STARTS_MAX);
+        return starts.map(|(world, start)| (vec![start], vec![world])).collect();
+    }
+    let Ok((start, path)) = followed(instance, &with_start(steps)) else { return Vec::new() };
+    let (worlds, actions): (Vec<_>, Vec<_>) = path.into_iter().unzip();
+    vec![(std::iter::once(start).chain(actions.into_iter().flatten()).collect(), worlds)]
+}
+
+impl AnyScenario {
+    /// Searches about this many transitions for a run that misses a goal.
+    pub(super) fn missed_goal(
+        &self,
+        (settings, steps): Start<'_>,
+        seed: u64,
+        transitions: usize,
+    ) -> Option<MissedGoal> {
+        let whole = self.instantiate(settings);
+        let instances = std::iter::once(&whole).chain(whole.conditional().map(|it| it.0));
+        let mut goals =
+            Vec::from_iter(instances.flat_map(|it| Goal::all(it).map(move |goal| (it, goal))));
+        // A broken variant must show the violation that it declares.
+        goals.retain(|(_, goal)| whole.expect.violated().is_none_or(|name| name == goal.name));
+        let mut suspected = None;
+        for (instance, goal) in &goals {
+            match self.missed(&beginnings(instance, steps), *goal, seed, transitions / goals.len())
+            {
+                found @ Some(MissedGoal::Violated(_)) => return found,
+                found => suspected = suspected.or(found),
+            }
+        }
+        suspected
+    }
+
+    fn missed(
+        &self,
+        beginnings: &[Beginning],
+        goal: Goal,
+        seed: u64,
+        transitions: usize,
+    ) -> Option<MissedGoal> {
+        let start = |(_, worlds): &Beginning| {
+            Some((worlds.last()?.clone(), catch(|| worlds.iter().fold(goal, Goal::after)).ok()?))
+        };
+        let starts: Option<Vec<_>> = beginnings.iter().map(start).collect();
+        let (index, lasso) = Goal::search(&starts?, seed, transitions)?;
+        let (given, worlds) = &beginnings[index];
+        let (lasso, instance) = (lasso.after(&given[1..]), &worlds[0].system.instance);
+        let trace = instance.stored_steps(&[&given[..1], &lasso.actions].concat());
+        if let Recurrence::Shape(growth) = &lasso.recurrence {
+            return Some(MissedGoal::Suspected(SuspectedLivelock {
+                property: goal.name,
+                growth: growth.clone(),
+                trace,
+                cycle: lasso.cycle?,
+                lines: lasso.listed(&worlds[0], 0),
+            }));
+        }
+        let file = Trace {
+            violation: Some(lasso.violation(goal.name)),
+            cycle: lasso.cycle,
+            property: self.property.map(str::to_owned),
+            ..Trace::new(&self.name, "check", instance.settings(), trace)
+        };
+        let confirmed = self.reproduce(&file).ok()??;
+        (confirmed.violation.as_ref()?.property == goal.name)
+            .then(|| MissedGoal::Violated(Box::new(confirmed)))
+    }
+}
