@@ -32,6 +32,7 @@ use super::event::{Event, Process};
 use super::jepsen_log::Skipped;
 use super::operations::Operations;
 use super::processes::{Names, Processes};
+use super::records::proposals::{Advice, AdviceLog};
 use super::records::{self, Fields, Table};
 use super::text::{Fault, faulty, is_comment, skip_to_line_end, unreadable};
 use super::watch::Watch;
@@ -301,6 +302,7 @@ pub struct Files {
     invented: OnceLock<InventedClients>,
     /// Each process, paired with each file that has events of it, if several files were read.
     homes: OnceLock<BTreeSet<(u32, usize)>>,
+    advice: AdviceLog,
 }
 
 impl Files {
@@ -370,6 +372,7 @@ impl Files {
             names: Mutex::default(),
             invented: OnceLock::new(),
             homes: OnceLock::new(),
+            advice: AdviceLog::default(),
         })
     }
 
@@ -392,6 +395,7 @@ impl Files {
             names: Mutex::default(),
             invented: OnceLock::new(),
             homes,
+            advice: AdviceLog::default(),
         }
     }
 
@@ -402,6 +406,11 @@ impl Files {
     /// Why the processes that were read are not the real clients, if that is so.
     pub fn invented_clients(&self) -> Option<&InventedClients> {
         self.invented.get()
+    }
+
+    /// The advice on `--fields` in the notes or the error of the last reading.
+    pub fn advice(&self) -> Vec<Advice> {
+        self.advice.entries().clone()
     }
 
     /// Whether an acquire returns a fencing token.

@@ -46,6 +46,8 @@ mod invocation;
 mod json;
 mod order;
 mod outcome;
+#[doc(hidden)]
+pub mod proposals;
 mod roles;
 mod status;
 mod table;
@@ -67,6 +69,7 @@ use fields::is_same;
 use interval::Intervals;
 use order::Record;
 use outcome::{Ending, Reads, SILENT};
+use proposals::{AdviceLog, Cause};
 use roles::Role;
 use status::Statuses;
 use unconfirmed::Unconfirmed;
@@ -146,7 +149,12 @@ pub(super) struct Interpretation {
 }
 
 impl<'a> Records<'a> {
-    pub fn new(fields: &'a Fields, operations: &'a Operations, how: Interpretation) -> Self {
+    pub fn new(
+        fields: &'a Fields,
+        operations: &'a Operations,
+        how: Interpretation,
+        advice: &'a AdviceLog,
+    ) -> Self {
         let calls = Calls {
             operations,
             all: Vec::new(),
@@ -169,6 +177,8 @@ impl<'a> Records<'a> {
         };
         let mut columns = Columns::new(fields);
         columns.decimals = Decimals::new(operations.values, how.keeps_texts);
+        advice.entries().clear();
+        columns.advice = Some(advice);
         Records { columns, calls }
     }
 
@@ -204,7 +214,7 @@ impl<'a> Records<'a> {
             let reason = format!(
                 "no read has a field for `result`, but this one has `{name}`: if that is what it \
                  returned, use {}",
-                columns.fields.advice(&format!("result={name}"))
+                columns.advise(Cause::AbsentResult, Role::Result, name)
             );
             return Err(faulty(line, reason));
         }
@@ -232,7 +242,7 @@ impl<'a> Records<'a> {
                 "Warning: some records have a return time, and others only `{path}`, first on line \
                  {line}. The outcome of those is treated as unknown. If they did not time out, \
                  use {}.",
-                columns.fields.advice(&format!("duration={path}"))
+                columns.advise(Cause::IgnoredDuration, Role::Duration, path)
             )
         }));
         notes.extend(calls.statuses.warnings(columns));
@@ -282,8 +292,10 @@ impl<'a> Records<'a> {
             && candidate.is_none()
             && calls.all.first().map(|it| it.file) != calls.all.last().map(|it| it.file);
         let mut reason = (calls.lacks_clients && !has_file_per_client).then(|| {
-            let path = candidate.map_or("NAME", |column| &column.path);
-            let advice = columns.fields.advice(&format!("process={path}"));
+            let advice = match candidate {
+                Some(column) => columns.advise(Cause::AbsentClient, Role::Process, &column.path),
+                None => columns.fields.extended("process=NAME"),
+            };
             format!("the records do not say which client made each call: use {advice}")
         });
         let are_renumbered = order::overlap(&calls.all, &order);

@@ -131,7 +131,7 @@ impl Files {
         notes: &mut Vec<String>,
     ) -> Result<impl Iterator<Item = (usize, Event)> + use<>, ImportError> {
         let read = |interpretation| {
-            let mut records = Records::new(fields, &self.operations, interpretation);
+            let mut records = Records::new(fields, &self.operations, interpretation, &self.advice);
             for (file, source) in self.sources.iter().enumerate() {
                 let table = source.table(self.format, fields)?;
                 records.read(&mut source.text()?, table, file).map_err(|it| source.error(it))?;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_support::markup::shortened;
 
 use super::columns::{Column, Columns, Row};
+use super::proposals::{Cause, Detail, Proposal};
 use super::roles::Role;
 use crate::history::edn::emit_str;
 use crate::history::field_names::{self, MOST_NAMED};
@@ -44,7 +45,7 @@ pub(super) fn unreadable(
     let mut others = row.others().map(|cell| &columns.all[cell.column]);
     match others.find(|column| column.hint == Some(role)) {
         Some(other) => {
-            let advice = columns.fields.advice(&format!("{}={}", role.name(), other.path));
+            let advice = columns.advise(Cause::UnreadableField, role, &other.path);
             format!("{reason}. If `{}` is the `{}`, use {advice}", other.path, role.name())
         }
         None => reason,
@@ -69,7 +70,8 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
             [only] if may_be_argument(only, role) => Some(only),
             _ => others.iter().copied().find(|column| column.hint == Some(role)),
         };
-        column.filter(|_| is_open).map(|column| format!("{}={}", role.name(), column.path))
+        let path = column.filter(|_| is_open)?.path.clone();
+        Some(Proposal { role, path, detail: Detail::None })
     };
     let Some(own) = suggested(role) else {
         let mut empty = row.empty_columns.iter().map(|column| &columns.all[*column]);
@@ -95,7 +97,8 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
         let has_end = row.cell(Role::Return).is_some() || suggested(Role::Return).is_some();
         mappings.extend(suggested(Role::Duration).filter(|_| !has_end));
     }
-    format!("{lack}: if the names mean that, use {}", columns.fields.advice(&mappings.join(",")))
+    let advice = columns.advise_all(Cause::AbsentField, mappings);
+    format!("{lack}: if the names mean that, use {advice}")
 }
 
 /// One note for each field that had no role in any record.
@@ -105,16 +108,18 @@ pub(super) fn on_unused_fields(columns: &Columns<'_>) -> Vec<String> {
         let line = column.first_line.filter(|_| !column.is_used)?;
         let path = shortened(&column.path, 200);
         let ignored = format!("field `{path}` has no role and is ignored, first on line {line}");
-        let advice = |role: &str| columns.fields.advice(&format!("{role}={path}"));
         Some(match column.suggestion.filter(|role| *role != Role::Duration || !has_return) {
             Some(role) => {
                 let remedy = match columns.displaced_by(column, role) {
                     Some(other) => format!("move it into `{}`, as in other records", other.path),
-                    None => format!("use {}", advice(role.name())),
+                    None => format!("use {}", columns.advise(Cause::UnusedField, role, &path)),
                 };
                 format!("Warning: the {ignored}. If it is the `{}`, {remedy}.", role.name())
             }
-            None => format!("The {ignored}. {} gives it a role.", advice("ROLE")),
+            None => {
+                let option = columns.fields.extended(&format!("ROLE={path}"));
+                format!("The {ignored}. {option} gives it a role.")
+            }
         })
     };
     let mut all = columns.all.iter().filter_map(note);

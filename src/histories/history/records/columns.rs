@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::decimals::Decimals;
 use super::fields::{Fields, is_same, plain, unit};
+use super::proposals::{Advice, AdviceLog, Cause, Detail, Proposal};
 use super::roles::{ROLES, Role, words};
 use crate::history::edn::Form;
 use crate::history::field_names::{self, Purpose};
@@ -80,6 +81,8 @@ pub(super) struct Columns<'a> {
     /// The first line of a table with a cell such as `NULL`.
     pub first_null: Option<usize>,
     pub decimals: Decimals,
+    /// Where advice is recorded, unless the reading is only a preview.
+    pub advice: Option<&'a AdviceLog>,
 }
 
 /// One field of a record.
@@ -130,7 +133,27 @@ impl<'a> Columns<'a> {
             filled: Default::default(),
             first_null: None,
             decimals: Decimals::default(),
+            advice: None,
         }
+    }
+
+    /// Advises to give a role to a whole field. Returns the option for the message.
+    pub fn advise(&self, cause: Cause, role: Role, path: &str) -> String {
+        self.advise_with(cause, role, path, Detail::None)
+    }
+
+    /// Like [`Columns::advise`], with values or a unit.
+    pub fn advise_with(&self, cause: Cause, role: Role, path: &str, detail: Detail) -> String {
+        self.advise_all(cause, vec![Proposal { role, path: path.to_owned(), detail }])
+    }
+
+    /// Like [`Columns::advise`], for several fields at once.
+    pub fn advise_all(&self, cause: Cause, proposals: Vec<Proposal>) -> String {
+        let more = Vec::from_iter(proposals.iter().map(Proposal::to_string)).join(",");
+        if let Some(log) = self.advice {
+            log.add(Advice { cause, proposals });
+        }
+        self.fields.extended(&more)
     }
 
     /// The column whose values some records would lose if `column` got its role.

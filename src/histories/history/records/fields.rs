@@ -95,7 +95,7 @@ impl Fields {
     }
 
     /// The whole option, in backticks, with some more mappings after those that the user gave.
-    pub(super) fn advice(&self, more: &str) -> String {
+    pub(super) fn extended(&self, more: &str) -> String {
         let text = |Mapping { role, path, details }: &Mapping| {
             let colon = if details.is_empty() { "" } else { ":" };
             let details = Vec::from_iter(details.iter().map(|detail| plain(detail))).join("/");

@@ -5,6 +5,7 @@ use clojure_reader::edn::Edn;
 use super::advice::unreadable;
 use super::columns::{Cell, Columns, Row};
 use super::fields::unit;
+use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use crate::history::edn::Form;
 use crate::history::{fractions, iso_time};
@@ -121,7 +122,7 @@ impl Intervals {
         let units = [call, duration].map(|cell| columns.all[cell.column].unit);
         let without_unit = |role: Role, cell: &Cell| {
             let path = &columns.all[cell.column].path;
-            let advice = columns.fields.advice(&format!("{}={path}:ms", role.name()));
+            let advice = columns.advise_with(Cause::AbsentUnit, role, path, Detail::OpenUnit);
             format!("the unit of `{path}` is not known: give it as in {advice}, or ns, us or s")
         };
         let of_call = if self.has_dates == Some(true) { Some(1) } else { units[0] };

@@ -74,14 +74,15 @@ pub(super) fn argument(
         ("cas", Some(pair @ Form::Vector(_))) => Ok(pair.clone()),
         ("cas", _) => {
             let is_named = row.others().any(|it| columns.all[it.column].hint == Some(Role::From));
-            let from = match need(Role::From, "expected value") {
-                Err(_) if !is_named => {
+            let from = match find(Role::From) {
+                Some(from) => from,
+                None if !is_named => {
                     let warning = "a `cas` has no `from`, so it is taken to expect nil. \
                                    `--fields from=NAME` names the field.";
                     notes.warn(warning, row.line);
                     Form::Nil
                 }
-                from => from?,
+                None => need(Role::From, "expected value")?,
             };
             Ok(Form::Vector(vec![from, need(Role::To, "new value")?]))
         }

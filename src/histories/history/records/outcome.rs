@@ -2,6 +2,7 @@
 
 use super::advice::{Notes, lacks};
 use super::columns::{Cell, Columns, Row};
+use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use super::status::{Status, Statuses};
 use super::unconfirmed::Unconfirmed;
@@ -42,7 +43,7 @@ impl Reads {
         let remedy = if self.have_found {
             "move it into the field that has the results of other reads".to_owned()
         } else {
-            format!("use {}", columns.fields.advice("result=value"))
+            format!("use {}", columns.advise(Cause::IgnoredValue, Role::Result, "value"))
         };
         let warning = format!(
             "reads have a `value`, which is ignored, and no `result`. If they returned that value, \
@@ -143,14 +144,19 @@ impl Ending<'_, '_> {
         let Form::String(text) = &cell.value else { return };
         let is_among = |words: &[&str]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
         let (role, meaning) = if is_among(&NOTHING_FOUND) {
-            ("missing", "that it found nothing")
+            (Role::Missing, "that it found nothing")
         } else if is_among(&NO_RESPONSE) {
-            ("unknown", "that its outcome is unknown")
+            (Role::Unknown, "that its outcome is unknown")
         } else {
             return;
         };
         let path = &self.columns.all[cell.column].path;
-        let advice = self.columns.fields.advice(&format!("{role}={path}:{text}"));
+        let advice = self.columns.advise_with(
+            Cause::ResultOfRead,
+            role,
+            path,
+            Detail::Values(vec![text.clone()]),
+        );
         self.warn(&format!(
             "a read returns `{text}`, which is taken for a value. If it means {meaning}, use \
              {advice}."
@@ -258,7 +264,12 @@ impl Ending<'_, '_> {
         }
         if is_token {
             let path = &column.path;
-            let advice = self.columns.fields.advice(&format!("ok={path}:VALUE"));
+            let advice = self.columns.advise_with(
+                Cause::ResultOfAcquire,
+                Role::Ok,
+                path,
+                Detail::OpenValues,
+            );
             self.warn(&format!(
                 "a positive number that `{}` returns in `{path}` is taken for a grant. If it is \
                  a status, name the values that mean a grant, as in {advice}. If it is the \

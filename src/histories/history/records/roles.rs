@@ -2,7 +2,9 @@
 
 /// What a field says about its call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Role {
+#[doc(hidden)]
+#[non_exhaustive]
+pub enum Role {
     Process,
     Call,
     Return,

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::columns::{Cell, Column, Columns, Row};
 use super::fields::{is_same, plain};
+use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use crate::history::edn::Form;
 use crate::history::field_names::{self, ANSWERING, ATTEMPTS, Meaning, OBSERVING, Purpose, truth};
@@ -174,8 +175,7 @@ impl Statuses {
 
     fn advice(&self, columns: &Columns<'_>, column: usize, doubt: &Doubt) -> String {
         let path = &columns.all[column].path;
-        let option =
-            |role: &str, values: &str| columns.fields.advice(&format!("{role}={path}{values}"));
+        let option = |role, detail| columns.advise_with(Cause::Status, role, path, detail);
         let values = Vec::from_iter(doubt.values.iter().map(String::as_str));
         let is_flag = |value: &&str| truth(&Form::String((*value).to_owned())).is_some();
         let is_success = doubt.is_result || columns.all[column].purpose == Some(Purpose::Success);
@@ -187,27 +187,30 @@ impl Statuses {
             } else {
                 "does the same without this warning"
             };
-            return format!("{} {effect}.", option("unknown", ""));
+            return format!("{} {effect}.", columns.advise(Cause::Error, Role::Unknown, path));
         };
         if is_success && values.iter().all(is_flag) {
             let meaning = "true or 1 means that the call succeeded, and false or 0 that it did not";
-            return format!("If {meaning}, use {}.", option("ok", ""));
+            return format!("If {meaning}, use {}.", columns.advise(Cause::Flag, Role::Ok, path));
         }
         let declaring = |role, likely: &[&str]| {
             // Of several values, an arbitrary one may mean the opposite.
-            let fallback = if values.len() == 1 { first } else { &"VALUE" };
-            let value = values.iter().find(|value| likely.contains(value)).unwrap_or(fallback);
-            option(role, &format!(":{value}"))
+            let only = (values.len() == 1).then_some(first);
+            match values.iter().find(|value| likely.contains(value)).or(only) {
+                Some(value) => option(role, Detail::Values(vec![(*value).to_owned()])),
+                None => option(role, Detail::OpenValues),
+            }
         };
         let mut advice = format!(
             "Use {} if that value means a missing key, {} for a refused attempt, or {} for a \
              success.",
-            declaring("missing", &["404"]),
-            declaring("refused", &["409", "412"]),
-            declaring("ok", &["0"]),
+            declaring(Role::Missing, &["404"]),
+            declaring(Role::Refused, &["409", "412"]),
+            declaring(Role::Ok, &["0"]),
         );
         if !doubt.is_result && values.len() <= MOST_VALUES {
-            let same = option("unknown", &format!(":{}", values.join("/")));
+            let same =
+                option(Role::Unknown, Detail::Values(doubt.values.iter().cloned().collect()));
             advice += &format!(" {same} does the same as now without this warning.");
         }
         advice

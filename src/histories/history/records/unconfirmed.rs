@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::advice::Notes;
 use super::columns::{Columns, Row};
 use super::order::Record;
+use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use super::status::Status;
 use crate::history::edn::Form;
@@ -108,7 +109,8 @@ impl Unconfirmed {
             };
             if warned.insert((record.function, gap.column)) {
                 let path = &columns.all[gap.column].path;
-                let advice = columns.fields.advice(&format!("ok={path}:VALUE"));
+                let advice =
+                    columns.advise_with(Cause::ResultOfWrite, Role::Ok, path, Detail::OpenValues);
                 let warning = format!(
                     "the `result` of a `{function}` {effect}. If it is a status, name the values \
                      that mean success, as in {advice}."
