@@ -21,6 +21,10 @@ pub(super) enum Meaning {
 pub(super) const OBSERVING: [&str; 8] =
     ["get", "gets", "read", "dequeue", "pop", "delete-min", "drain", "receive"];
 
+/// The functions that return nothing, whatever a record has as their output.
+pub(super) const SILENT: [&str; 8] =
+    ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
+
 /// The functions whose result says whether they succeeded.
 pub(super) const ATTEMPTS: [&str; 7] =
     ["cas", "acquire", "acquire-read", "acquire-write", "lock", "release", "unlock"];

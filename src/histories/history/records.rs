@@ -20,6 +20,12 @@
 //! - A `cas` that returns its expected value has succeeded. One that returns its new value may have
 //!   found it, so its outcome is unknown.
 //! - A read with an error such as `ErrNoKey` found nothing.
+//! - A result that `--fields` declares as `missing` or `unknown` says nothing about other results.
+//!   A write that returns the `missing` one has returned nothing.
+//! - An `ok` of `--fields` that only states the success of attempts does not apply to other calls,
+//!   unless its field has a name such as `status`.
+//! - If `--fields` names a `result` in which an update has nothing, or its argument, the update
+//!   keeps its result in the default field.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
 //!   another field looks like one.
 //! - A write or a call on an element of a set is an error without a `value`. Only `null` writes
@@ -49,7 +55,9 @@ mod outcome;
 #[doc(hidden)]
 pub mod proposals;
 mod roles;
+mod scope;
 mod status;
+mod status_words;
 mod table;
 mod unconfirmed;
 
@@ -58,7 +66,7 @@ use std::io::BufRead;
 
 use super::edn::Form;
 use super::event::{Event, Process};
-use super::field_names;
+use super::field_names::{self, SILENT};
 use super::operations::{Operations, SkippedEvents};
 use super::processes::{self, InventedClients, Names};
 use super::text::{Fault, faulty};
@@ -68,10 +76,12 @@ use decimals::Decimals;
 use fields::is_same;
 use interval::Intervals;
 use order::Record;
-use outcome::{Ending, Reads, SILENT};
+use outcome::{Ending, Reads};
 use proposals::{AdviceLog, Cause};
 use roles::Role;
+use scope::Exemption;
 use status::Statuses;
+use status_words::StatusWords;
 use unconfirmed::Unconfirmed;
 
 pub use fields::Fields;
@@ -122,6 +132,7 @@ struct Calls<'a> {
     skipped: SkippedEvents,
     intervals: Intervals,
     statuses: Statuses,
+    words: StatusWords,
     notes: Notes,
     unconfirmed: Unconfirmed,
     /// The first line with a result and no return.
@@ -140,12 +151,13 @@ struct Calls<'a> {
 }
 
 /// How records are read. Only all records together show which way is right.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Default, PartialEq, Eq)]
 pub(super) struct Interpretation {
     /// Whether a duration stands for an absent return. Otherwise the outcome is unknown.
     uses_durations: bool,
     /// Whether a value such as `1.0` in a table is a text.
     keeps_texts: bool,
+    exemptions: Vec<Exemption>,
 }
 
 impl<'a> Records<'a> {
@@ -155,7 +167,7 @@ impl<'a> Records<'a> {
         how: Interpretation,
         advice: &'a AdviceLog,
     ) -> Self {
-        let calls = Calls {
+        let mut calls = Calls {
             operations,
             all: Vec::new(),
             functions: Vec::new(),
@@ -164,6 +176,7 @@ impl<'a> Records<'a> {
             skipped: SkippedEvents::default(),
             intervals: Intervals::default(),
             statuses: Statuses::default(),
+            words: StatusWords::default(),
             notes: Notes::default(),
             unconfirmed: Unconfirmed::default(),
             endless: None,
@@ -175,6 +188,7 @@ impl<'a> Records<'a> {
             ignored_duration: None,
             uses_durations: how.uses_durations || fields.named(Role::Duration).is_some(),
         };
+        calls.statuses.exemptions = how.exemptions;
         let mut columns = Columns::new(fields);
         columns.decimals = Decimals::new(operations.values, how.keeps_texts);
         advice.entries().clear();
@@ -188,6 +202,7 @@ impl<'a> Records<'a> {
         Interpretation {
             uses_durations: calls.ignored_duration.is_some() && !calls.has_returns,
             keeps_texts: columns.decimals.need_texts(calls.function_indices.contains_key("append")),
+            exemptions: calls.statuses.scopes.exemptions(columns),
         }
     }
 
@@ -229,7 +244,14 @@ impl<'a> Records<'a> {
     /// Ends the reading, and returns what the user should know.
     pub fn finish(&mut self) -> Result<Vec<String>, String> {
         let Records { columns, calls } = self;
-        calls.unconfirmed.doubt(&mut calls.all, &calls.functions, columns, &mut calls.notes);
+        calls.unconfirmed.doubt(
+            &mut calls.all,
+            &calls.functions,
+            &calls.statuses,
+            columns,
+            &mut calls.notes,
+        );
+        calls.words.warn(&calls.all, columns, &mut calls.notes);
         let mut notes = Vec::from_iter(calls.endless.map(|line| {
             format!(
                 "Warning: a record has a result but no return time, first on line {line}. Its \
@@ -246,6 +268,7 @@ impl<'a> Records<'a> {
             )
         }));
         notes.extend(calls.statuses.warnings(columns));
+        notes.extend(calls.statuses.exemptions.iter().map(|exemption| exemption.note(columns)));
         notes.extend(calls.notes.texts());
         if let Some(line) = calls.read_without_result.filter(|_| !calls.has_answered_reads) {
             notes.push(format!(
@@ -325,7 +348,7 @@ impl Calls<'_> {
     fn add(
         &mut self,
         columns: &mut Columns<'_>,
-        row: &Row,
+        row: &mut Row,
         file: usize,
         reads: &mut Reads,
     ) -> Result<(), String> {
@@ -339,24 +362,9 @@ impl Calls<'_> {
         let value =
             invocation::argument(&function, self.operations.values, columns, row, &mut self.notes)?;
         let index = self.function_index(&function);
-        let place = self.all.len();
         let mut result = None;
         if returned.is_some() {
-            let status = self.statuses.read(columns, row, &function);
-            let Calls { statuses, unconfirmed, notes, operations, .. } = self;
-            let ending = Ending {
-                columns,
-                row,
-                function: &function,
-                status,
-                operations,
-                statuses,
-                unconfirmed,
-                notes,
-            };
-            result = ending.outcome(place, reads)?;
-            self.unconfirmed.take(place, index, status, columns, row);
-            self.unconfirmed.take_overruled(place, &self.statuses.overruled);
+            result = self.outcome(columns, row, index, reads)?;
         } else if row.cell(Role::Return).is_none()
             && row.get(Role::Duration).is_none()
             && row.get(Role::Unknown) != Some(&Form::Boolean(true))
@@ -384,6 +392,36 @@ impl Calls<'_> {
             result: result.unwrap_or(Form::Nil),
         });
         Ok(())
+    }
+
+    /// The result of a record that has a time of return, unless its outcome is unknown. `index` is
+    /// that of its function.
+    fn outcome(
+        &mut self,
+        columns: &mut Columns<'_>,
+        row: &mut Row,
+        index: usize,
+        reads: &mut Reads,
+    ) -> Result<Option<Form>, String> {
+        let (place, function) = (self.all.len(), self.functions[index].as_str());
+        let Calls { statuses, unconfirmed, words, notes, operations, .. } = self;
+        outcome::restore_result(columns, row, function);
+        let status = statuses.read(columns, row, function);
+        let ending = Ending {
+            columns,
+            row,
+            function,
+            status,
+            operations,
+            statuses,
+            unconfirmed,
+            words,
+            notes,
+        };
+        let result = ending.outcome(place, reads)?;
+        unconfirmed.take(place, index, status, columns, row);
+        unconfirmed.take_overruled(place, &statuses.overruled);
+        Ok(result)
     }
 
     /// The time of a record's call, and that of its return if it has one.

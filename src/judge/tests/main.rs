@@ -3,10 +3,12 @@
 
 mod accounts;
 mod advice;
+mod advice_law;
 mod brute;
 mod cells;
 mod checks;
 mod common;
+mod declarations;
 mod dialects;
 mod digest;
 mod events;

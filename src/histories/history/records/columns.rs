@@ -24,6 +24,10 @@ pub(super) struct Column {
     ranks: Vec<(Role, usize)>,
     /// The values that `--fields` lists for it, each with its role.
     pub declared: Vec<(Role, String)>,
+    /// Whether `--fields` gives the role `ok` to the column, or to some of its values.
+    pub has_declared_ok: bool,
+    /// Whether the column would have results if `--fields` did not name another one for them.
+    pub is_displaced_result: bool,
     /// What the column's name says about the outcome of a call. `hint` is the role that the name
     /// suggests.
     pub purpose: Option<Purpose>,
@@ -61,6 +65,7 @@ impl Column {
         let is_status = matches!(self.purpose, Some(Purpose::Status | Purpose::Success));
         (is_status || !self.declared.is_empty() || self.can_have(Role::Ok))
             && !self.can_have(Role::Result)
+            && !self.is_displaced_result
     }
 
     /// A role that the column can have, or else the one that its name suggests.
@@ -105,7 +110,7 @@ pub(super) struct Row {
 }
 
 /// What takes the records of a file.
-pub(super) type RowSink<'a> = &'a mut dyn FnMut(&mut Columns<'_>, &Row) -> Result<(), Fault>;
+pub(super) type RowSink<'a> = &'a mut dyn FnMut(&mut Columns<'_>, &mut Row) -> Result<(), Fault>;
 
 impl Row {
     pub fn cell(&self, role: Role) -> Option<&Cell> {
@@ -115,6 +120,18 @@ impl Row {
     /// The value for a role, unless it is absent or `null`.
     pub fn get(&self, role: Role) -> Option<&Form> {
         self.cell(role).map(|cell| &cell.value).filter(|value| **value != Form::Nil)
+    }
+
+    /// Whether the cell of a column has a role.
+    pub fn has(&self, role: Role, column: usize) -> bool {
+        self.cell(role).is_some_and(|cell| cell.column == column)
+    }
+
+    /// Moves a role to the cell of a column, or takes it away.
+    pub fn reassign(&mut self, role: Role, column: Option<usize>) {
+        let index = self.cells.iter().position(|cell| Some(cell.column) == column);
+        self.roles[role as usize] = index;
+        self.without_role.retain(|other| Some(*other) != index);
     }
 
     /// The cells that have no role.
@@ -218,6 +235,14 @@ impl<'a> Columns<'a> {
         let times = ranks.iter().filter(|(role, _)| role.is_time());
         let mut units = times.filter_map(|(role, _)| self.fields.named(*role)?.details.first());
         let unit = units.next().or(words(&path).last()).and_then(|name| unit(name));
+        let has_declared_ok = self
+            .fields
+            .mappings
+            .iter()
+            .any(|mapping| mapping.role == Role::Ok && is_same(&mapping.path, &path));
+        let (_, _, results) = ROLES[Role::Result as usize];
+        let is_displaced_result = results.iter().any(|name| name.eq_ignore_ascii_case(&path))
+            && ranks.iter().all(|(role, _)| *role == Role::Ok);
         Column {
             path,
             parent,
@@ -225,6 +250,8 @@ impl<'a> Columns<'a> {
             children: BTreeMap::new(),
             ranks,
             declared,
+            has_declared_ok,
+            is_displaced_result,
             purpose,
             hint: Role::suggested_by(leaf),
             unit,

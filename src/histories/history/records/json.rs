@@ -31,7 +31,7 @@ pub(super) fn rows(
             .deserialize_map(Object { columns, cells: &mut row.cells });
         parsed.map_err(|error| not_parsed(line, "record", &error))?;
         columns.assign_roles(&mut row);
-        sink(columns, &row)
+        sink(columns, &mut row)
     })
 }
 

@@ -31,6 +31,13 @@ impl Record {
     }
 }
 
+/// Whether some call writes a value that passes a test. A `cas` writes the last of its values.
+pub(super) fn is_written(records: &[Record], test: &dyn Fn(&Form) -> bool) -> bool {
+    records.iter().any(|Record { value, .. }| {
+        test(value) || matches!(value, Form::Vector(values) if values.last().is_some_and(test))
+    })
+}
+
 /// The indices of the records, by their times.
 pub(super) fn by_time(records: &[Record]) -> Vec<usize> {
     let mut order = Vec::from_iter(0..records.len());

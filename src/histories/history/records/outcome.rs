@@ -4,19 +4,13 @@ use super::advice::{Notes, lacks};
 use super::columns::{Cell, Columns, Row};
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
+use super::scope::Class;
 use super::status::{Status, Statuses};
+use super::status_words::StatusWords;
 use super::unconfirmed::Unconfirmed;
 use crate::history::edn::Form;
-use crate::history::field_names::{self, ANSWERING, ATTEMPTS, OBSERVING, Purpose, truth};
+use crate::history::field_names::{self, ANSWERING, ATTEMPTS, OBSERVING, Purpose, SILENT, truth};
 use crate::history::operations::Operations;
-
-/// The functions that return nothing, whatever a record has as their output.
-pub(super) const SILENT: [&str; 8] =
-    ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
-
-/// What recorders write in place of a read's value.
-const NOTHING_FOUND: [&str; 6] = ["empty", "none", "nil", "missing", "not_found", "notfound"];
-const NO_RESPONSE: [&str; 5] = ["timeout", "timed_out", "error", "failed", "unknown"];
 
 /// What the reads of one file have in place of a result. It counts if none of them has a result.
 #[derive(Default)]
@@ -32,24 +26,48 @@ pub(super) struct Reads {
     pub candidate: Option<(usize, usize)>,
     /// Whether some read has a result other than `null`.
     have_found: bool,
-    /// The first line with a read whose `value` is ignored.
-    ignored_value: Option<usize>,
+    /// The column and the line of the first read whose `value` is ignored.
+    ignored_value: Option<(usize, usize)>,
 }
 
 impl Reads {
     /// Warns of reads with a `value` in a file that has a field for results.
     pub fn warn_of_values(&self, columns: &Columns<'_>, notes: &mut Notes) {
-        let Some(line) = self.ignored_value else { return };
+        let Some((column, line)) = self.ignored_value else { return };
         let remedy = if self.have_found {
             "move it into the field that has the results of other reads".to_owned()
         } else {
-            format!("use {}", columns.advise(Cause::IgnoredValue, Role::Result, "value"))
+            format!(
+                "use {}",
+                columns.advise(Cause::IgnoredValue, Role::Result, &columns.all[column].path)
+            )
         };
         let warning = format!(
             "reads have a `value`, which is ignored, and no `result`. If they returned that value, \
              {remedy}."
         );
         notes.warn(&warning, line);
+    }
+}
+
+/// Gives an update its result back if `--fields` names the field in which only reads have theirs,
+/// as with `result=value`.
+pub(super) fn restore_result(columns: &mut Columns<'_>, row: &mut Row, function: &str) {
+    if columns.fields.named(Role::Result).is_none() || OBSERVING.contains(&function) {
+        return;
+    }
+    let is_argument = row.cell(Role::Result).is_some_and(|cell| row.has(Role::Value, cell.column));
+    if !is_argument && row.get(Role::Result).is_some() {
+        return;
+    }
+    let is_result = |Cell { column, value }: &&Cell| {
+        columns.all[*column].is_displaced_result && !field_names::is_empty(value) && !value.is_map()
+    };
+    if let Some(column) = row.cells.iter().find(is_result).map(|cell| cell.column) {
+        columns.all[column].is_used = true;
+        row.reassign(Role::Result, Some(column));
+    } else if is_argument && function == "cas" && row.get(Role::To) == row.get(Role::Result) {
+        row.reassign(Role::Result, None);
     }
 }
 
@@ -62,6 +80,7 @@ pub(super) struct Ending<'a, 'b> {
     pub operations: &'a Operations,
     pub statuses: &'a mut Statuses,
     pub unconfirmed: &'a mut Unconfirmed,
+    pub words: &'a mut StatusWords,
     pub notes: &'a mut Notes,
 }
 
@@ -120,47 +139,26 @@ impl Ending<'_, '_> {
         let result = row.get(Role::Result);
         reads.have_found |= result.is_some();
         if let Some(cell) = row.cell(Role::Result) {
-            self.warn_of_status(cell);
+            self.words.take(cell, row.line);
         }
         if row.cell(Role::Result).is_some() {
             reads.have_results = true;
         } else {
             reads.first_without_result.get_or_insert(row.line);
         }
-        if let Some(value) = row.get(Role::Value).filter(|_| result.is_none()) {
-            let is_input = row.cell(Role::Value).is_some_and(|cell| self.is_input(cell.column));
+        if let Some(Cell { column, value }) = row.cell(Role::Value)
+            && *value != Form::Nil
+            && result.is_none()
+        {
+            let is_input = self.is_input(*column);
             let is_set = !field_names::is_zero(value);
             reads.have_values |= is_set || !is_input;
             if reads.have_results && is_set && !is_input {
-                reads.ignored_value.get_or_insert(row.line);
+                reads.ignored_value.get_or_insert((*column, row.line));
             }
             reads.values.push((place, value.clone()));
         }
         Ok(Some(result.cloned().unwrap_or(Form::Nil)))
-    }
-
-    /// Warns of a read's result that looks like a status, and is taken for a value.
-    fn warn_of_status(&mut self, cell: &Cell) {
-        let Form::String(text) = &cell.value else { return };
-        let is_among = |words: &[&str]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
-        let (role, meaning) = if is_among(&NOTHING_FOUND) {
-            (Role::Missing, "that it found nothing")
-        } else if is_among(&NO_RESPONSE) {
-            (Role::Unknown, "that its outcome is unknown")
-        } else {
-            return;
-        };
-        let path = &self.columns.all[cell.column].path;
-        let advice = self.columns.advise_with(
-            Cause::ResultOfRead,
-            role,
-            path,
-            Detail::Values(vec![text.clone()]),
-        );
-        self.warn(&format!(
-            "a read returns `{text}`, which is taken for a value. If it means {meaning}, use \
-             {advice}."
-        ));
     }
 
     fn of_update(&mut self, place: usize) -> Option<Form> {
@@ -170,7 +168,13 @@ impl Ending<'_, '_> {
             fields.iter().all(|(name, _)| field_names::may_matter(&name.name()))
         };
         let result = row.get(Role::Result).filter(|_| !self.envelope().is_some_and(is_bare));
-        let result = result.unwrap_or(&Form::Nil);
+        let mut result = result.unwrap_or(&Form::Nil);
+        if let Some(cell) = row.cell(Role::Result).filter(|_| self.statuses.has_void_result) {
+            result = &Form::Nil;
+            if self.status == Status::Unstated {
+                self.unconfirmed.take_other_result(place, cell.column, true);
+            }
+        }
         let is_silent = SILENT.contains(&function) && function != "transfer";
         let answers = ANSWERING.contains(&function);
         let flag = self.flag(result);
@@ -252,7 +256,8 @@ impl Ending<'_, '_> {
             return Some(Form::Nil);
         };
         let column = &self.columns.all[cell.column];
-        let is_declared = !column.declared.is_empty();
+        let is_declared =
+            column.declared.iter().any(|(role, _)| matches!(role, Role::Ok | Role::Refused));
         // Beside a result that denies the attempt, `ok` may only say that a response has come.
         let denies = truth(result) == Some(false) && (is_acquire || *result != Form::Integer(0));
         let has_flag = self.row.get(Role::Ok).is_some() && !denies || is_declared;
@@ -296,7 +301,9 @@ impl Ending<'_, '_> {
         let Some(cell) = self.row.cell(Role::Result).filter(|_| says_more) else {
             return Some(Form::Nil);
         };
-        if !self.columns.all[cell.column].declared.is_empty() {
+        if self.columns.all[cell.column].has_declared_ok
+            && self.statuses.is_in_scope(cell.column, Class::Writes)
+        {
             self.statuses.doubt(cell, self.row.line, true);
             return None;
         }

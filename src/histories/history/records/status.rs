@@ -9,8 +9,10 @@ use super::columns::{Cell, Column, Columns, Row};
 use super::fields::{is_same, plain};
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
+use super::scope::{Class, Exemption, Scopes};
+use super::status_words::is_null;
 use crate::history::edn::Form;
-use crate::history::field_names::{self, ANSWERING, ATTEMPTS, Meaning, OBSERVING, Purpose, truth};
+use crate::history::field_names::{self, Meaning, Purpose, SILENT, truth};
 
 /// What a record says about the end of its call. Of several statements, the greatest counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,31 +44,68 @@ pub(super) struct Statuses {
     /// The columns of the last record that would have made its outcome unknown, had `--fields` not
     /// named another field for that.
     pub overruled: Vec<usize>,
+    /// Whether the last record is an update whose result only stands for the absence of a value.
+    pub has_void_result: bool,
+    pub scopes: Scopes,
+    pub exemptions: Vec<Exemption>,
 }
 
 impl Statuses {
+    /// Whether the role `ok` of a column, if it has that role, is about a class of calls.
+    pub fn is_in_scope(&self, column: usize, class: Class) -> bool {
+        !self.exemptions.contains(&Exemption { column, class })
+    }
+
+    /// The role that `--fields` gives to the value of a cell, if that applies to this call.
+    fn declared(
+        &mut self,
+        column: &Column,
+        cell: &Cell,
+        row: &Row,
+        function: &str,
+    ) -> Option<Role> {
+        let is_result = row.has(Role::Result, cell.column);
+        let mut listed = column
+            .declared
+            .iter()
+            .filter(|(_, value)| is_same(value, &cell.value.name()))
+            .map(|(role, _)| *role);
+        listed.find(|role| match (role, Class::of(function)) {
+            // What a read returns may equal what means success or refusal for an update.
+            (Role::Ok | Role::Refused, Class::Reads) if is_result => false,
+            (Role::Ok, class) => self.is_in_scope(cell.column, class),
+            (Role::Missing, Class::Writes | Class::Attempts) if is_result => {
+                self.has_void_result = !fails_if_missing(function, &cell.value, row);
+                !self.has_void_result
+            }
+            _ => true,
+        })
+    }
+
     /// What the fields other than the result say about a call of this function.
     pub fn read(&mut self, columns: &mut Columns<'_>, row: &Row, function: &str) -> Status {
-        let observes = OBSERVING.contains(&function);
+        let class = Class::of(function);
+        let observes = class == Class::Reads;
         let column_of = |role| row.cell(role).map(|cell| cell.column);
         let input = column_of(Role::Function).and_then(|column| columns.all[column].parent);
         let mut status = Status::Unstated;
         self.overruled.clear();
+        self.has_void_result = false;
         for cell in row.cells.iter().filter(|cell| !field_names::is_empty(&cell.value)) {
             let has = |role| column_of(role) == Some(cell.column);
             let column = &columns.all[cell.column];
-            // What a read returns may equal what means success or refusal for an update.
             let is_data = observes && has(Role::Result);
-            let declared = column.declared.iter().find(|(role, value)| {
-                !(is_data && matches!(role, Role::Ok | Role::Refused))
-                    && is_same(value, &cell.value.name())
-            });
+            let is_in_scope = self.is_in_scope(cell.column, class);
+            let declared = self.declared(column, cell, row, function);
             let is_missing = || observes && field_names::says_missing(&cell.value);
             let is_set = || truth(&cell.value).unwrap_or_else(|| field_names::is_set(&cell.value));
+            if column.has_declared_ok && !is_data {
+                self.scopes.take(column, cell, class, declared);
+            }
             let said = match declared {
-                Some((Role::Ok, _)) => Status::Succeeded,
-                Some((Role::Refused, _)) => Status::Refused,
-                Some((Role::Missing, _)) => Status::Missing,
+                Some(Role::Ok) => Status::Succeeded,
+                Some(Role::Refused) => Status::Refused,
+                Some(Role::Missing) => Status::Missing,
                 Some(_) => Status::Unknown,
                 None if has(Role::Unknown) && is_missing() => Status::Missing,
                 None if has(Role::Unknown) && is_set() => Status::Unknown,
@@ -75,6 +114,7 @@ impl Statuses {
                     Some(false) => Status::Missing,
                     None => self.doubt(cell, row.line, false),
                 },
+                None if !is_in_scope => continue,
                 None if has(Role::Ok) && !is_data => match truth(&cell.value) {
                     Some(true) => Status::Succeeded,
                     Some(false) => Status::Refused,
@@ -88,7 +128,7 @@ impl Statuses {
                     None => continue,
                 },
             };
-            note_use(&mut columns.all[cell.column], &cell.value, said, function);
+            note_use(&mut columns.all[cell.column], &cell.value, said, class);
             status = status.max(said);
         }
         status
@@ -217,15 +257,25 @@ impl Statuses {
     }
 }
 
-/// Notes that a value in a column has `said` how a call of a function ended.
-fn note_use(column: &mut Column, value: &Form, said: Status, function: &str) {
+/// Whether an update has failed if its result is one that means a missing key for a read. A put
+/// needs no key: its `None` is the previous value, or only says that it returns nothing.
+fn fails_if_missing(function: &str, result: &Form, row: &Row) -> bool {
+    if function == "cas" {
+        let expects_value = row.get(Role::From).is_some_and(|from| from != result);
+        let is_pair = matches!(row.get(Role::Value), Some(Form::Vector(_)));
+        return !is_null(result) || (expects_value || is_pair) && row.get(Role::Ok).is_none();
+    }
+    !is_null(result) && !SILENT.contains(&function) && !["set", "add"].contains(&function)
+}
+
+/// Notes that a value in a column has `said` how a call of a class ended.
+fn note_use(column: &mut Column, value: &Form, said: Status, class: Class) {
     column.is_used = true;
     let is_status = column.purpose == Some(Purpose::Status);
     let is_http = is_status && matches!(value, Form::Integer(100..600));
     if !column.states_all_outcomes && (said == Status::Succeeded || is_http) {
         column.states_outcomes = true;
-        column.states_all_outcomes =
-            is_status || !ATTEMPTS.contains(&function) && !ANSWERING.contains(&function);
+        column.states_all_outcomes = is_status || class != Class::Attempts;
     }
 }
 

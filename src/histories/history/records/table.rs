@@ -149,7 +149,7 @@ impl Table {
                 row.cells.extend(value.map(|value| Cell { column, value }));
             }
             columns.assign_roles(&mut row);
-            sink(columns, &row)?;
+            sink(columns, &mut row)?;
         }
         Ok(())
     }

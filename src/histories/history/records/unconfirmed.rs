@@ -8,7 +8,8 @@ use super::columns::{Columns, Row};
 use super::order::Record;
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
-use super::status::Status;
+use super::scope::Class;
+use super::status::{Status, Statuses};
 use crate::history::edn::Form;
 use crate::history::field_names::is_empty;
 
@@ -130,6 +131,7 @@ impl Unconfirmed {
         &self,
         records: &mut [Record],
         functions: &[String],
+        statuses: &Statuses,
         columns: &Columns<'_>,
         notes: &mut Notes,
     ) {
@@ -154,7 +156,11 @@ impl Unconfirmed {
         }
         for gap in &self.empty {
             let (record, column) = (&mut records[gap.place], &columns.all[gap.column]);
-            if column.states_all_outcomes && record.returned.take().is_some() {
+            let class = Class::of(&functions[record.function]);
+            if column.states_all_outcomes
+                && statuses.is_in_scope(gap.column, class)
+                && record.returned.take().is_some()
+            {
                 let warning = format!(
                     "some records state their outcome in `{}`, and others have nothing there and \
                      no result. The outcome of those is treated as unknown.",

@@ -1,0 +1,63 @@
+//! Random calls, one after the other, with a planted violation.
+
+use crate::random::TestRng;
+
+/// What really happened in a call.
+#[derive(Clone, Debug)]
+pub enum Call {
+    Get {
+        found: Option<String>,
+    },
+    Put {
+        value: String,
+        previous: Option<String>,
+    },
+    Cas {
+        from: String,
+        to: String,
+        swapped: bool,
+    },
+    /// A read without a response.
+    TimedOut,
+    Acquire {
+        granted: bool,
+    },
+    Release,
+}
+
+/// Calls on one key. Only the last read is wrong, and it is the only call that shows a violation.
+/// `old` is the value before the last update.
+pub fn of_store(rng: &mut TestRng, old: String) -> Vec<Call> {
+    let mut calls = vec![Call::Get { found: None }];
+    let mut state: Option<String> = None;
+    for n in 0..2 + rng.below(6) {
+        let value = format!("v{n}");
+        calls.push(match (rng.below(5), state.clone()) {
+            (0, _) | (_, None) => Call::Put { previous: state.replace(value.clone()), value },
+            (1, Some(from)) => {
+                state = Some(value.clone());
+                Call::Cas { from, to: value, swapped: true }
+            }
+            (2, _) => Call::Cas { from: "other".to_owned(), to: value, swapped: false },
+            (3, _) => Call::TimedOut,
+            (_, found) => Call::Get { found },
+        });
+    }
+    let new = "new".to_owned();
+    calls.push(Call::Put { value: old.clone(), previous: state });
+    calls.push(Call::Get { found: Some(old.clone()) });
+    let (update, found) = match rng.below(5) {
+        0 => (Call::Cas { from: old.clone(), to: new, swapped: true }, Some(old)),
+        1 => (Call::Cas { from: "other".to_owned(), to: new.clone(), swapped: false }, Some(new)),
+        2 => (Call::Put { value: new, previous: Some(old) }, None),
+        _ => (Call::Put { value: new, previous: Some(old.clone()) }, Some(old)),
+    };
+    calls.extend([update, Call::Get { found }]);
+    calls
+}
+
+/// Calls on a mutex, which is granted twice at the end.
+pub fn of_mutex() -> Vec<Call> {
+    let acquire = |granted| Call::Acquire { granted };
+    vec![acquire(true), acquire(false), Call::Release, acquire(true), acquire(true)]
+}
