@@ -28,6 +28,10 @@
 //!   keeps its result in the default field.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
 //!   another field looks like one.
+//! - If the reads with a `value` have a status such as `OK` in `result`, that value is their
+//!   result. Otherwise a `value` that differs from the result causes a warning.
+//! - A read whose `Output` has no value found nothing, if other reads have a value there, or if the
+//!   object has only statuses.
 //! - A write or a call on an element of a set is an error without a `value`. Only `null` writes
 //!   `nil`, with a warning if the outcome is unknown.
 //! - A `duration` that `--fields` does not name counts only if no record has a `return`, because a
@@ -50,10 +54,12 @@ mod fields;
 mod interval;
 mod invocation;
 mod json;
+mod omitted;
 mod order;
 mod outcome;
 #[doc(hidden)]
 pub mod proposals;
+mod read_statuses;
 mod roles;
 mod scope;
 mod status;
@@ -66,7 +72,7 @@ use std::io::BufRead;
 
 use super::edn::Form;
 use super::event::{Event, Process};
-use super::field_names::{self, SILENT};
+use super::field_names::{self, OBSERVING, SILENT};
 use super::operations::{Operations, SkippedEvents};
 use super::processes::{self, InventedClients, Names};
 use super::text::{Fault, faulty};
@@ -75,9 +81,11 @@ use columns::{Columns, Row, RowSink};
 use decimals::Decimals;
 use fields::is_same;
 use interval::Intervals;
+use omitted::OmittedValues;
 use order::Record;
 use outcome::{Ending, Reads};
 use proposals::{AdviceLog, Cause};
+use read_statuses::ReadStatuses;
 use roles::Role;
 use scope::Exemption;
 use status::Statuses;
@@ -133,6 +141,8 @@ struct Calls<'a> {
     intervals: Intervals,
     statuses: Statuses,
     words: StatusWords,
+    read_statuses: ReadStatuses,
+    omitted: OmittedValues,
     notes: Notes,
     unconfirmed: Unconfirmed,
     /// The first line with a result and no return.
@@ -158,6 +168,8 @@ pub(super) struct Interpretation {
     /// Whether a value such as `1.0` in a table is a text.
     keeps_texts: bool,
     exemptions: Vec<Exemption>,
+    /// The column for results in which reads have statuses.
+    statuses_of_reads: Option<usize>,
 }
 
 impl<'a> Records<'a> {
@@ -177,6 +189,8 @@ impl<'a> Records<'a> {
             intervals: Intervals::default(),
             statuses: Statuses::default(),
             words: StatusWords::default(),
+            read_statuses: ReadStatuses::new(how.statuses_of_reads),
+            omitted: OmittedValues::default(),
             notes: Notes::default(),
             unconfirmed: Unconfirmed::default(),
             endless: None,
@@ -203,6 +217,7 @@ impl<'a> Records<'a> {
             uses_durations: calls.ignored_duration.is_some() && !calls.has_returns,
             keeps_texts: columns.decimals.need_texts(calls.function_indices.contains_key("append")),
             exemptions: calls.statuses.scopes.exemptions(columns),
+            statuses_of_reads: calls.read_statuses.column(&calls.all),
         }
     }
 
@@ -241,6 +256,13 @@ impl<'a> Records<'a> {
         Ok(())
     }
 
+    /// Decides what the reads without a value in their `Output` have found. A fault comes with its
+    /// file.
+    pub fn resolve_omitted_values(&mut self) -> Result<(), (usize, Fault)> {
+        let Records { columns, calls } = self;
+        calls.omitted.resolve(&mut calls.all, &calls.functions, columns, &mut calls.notes)
+    }
+
     /// Ends the reading, and returns what the user should know.
     pub fn finish(&mut self) -> Result<Vec<String>, String> {
         let Records { columns, calls } = self;
@@ -251,6 +273,7 @@ impl<'a> Records<'a> {
             columns,
             &mut calls.notes,
         );
+        calls.read_statuses.warn(&calls.all, columns, &mut calls.notes);
         calls.words.warn(&calls.all, columns, &mut calls.notes);
         let mut notes = Vec::from_iter(calls.endless.map(|line| {
             format!(
@@ -269,6 +292,7 @@ impl<'a> Records<'a> {
         }));
         notes.extend(calls.statuses.warnings(columns));
         notes.extend(calls.statuses.exemptions.iter().map(|exemption| exemption.note(columns)));
+        notes.extend(calls.read_statuses.note(columns));
         notes.extend(calls.notes.texts());
         if let Some(line) = calls.read_without_result.filter(|_| !calls.has_answered_reads) {
             notes.push(format!(
@@ -364,7 +388,7 @@ impl Calls<'_> {
         let index = self.function_index(&function);
         let mut result = None;
         if returned.is_some() {
-            result = self.outcome(columns, row, index, reads)?;
+            result = self.outcome(columns, row, index, reads);
         } else if row.cell(Role::Return).is_none()
             && row.get(Role::Duration).is_none()
             && row.get(Role::Unknown) != Some(&Form::Boolean(true))
@@ -402,11 +426,13 @@ impl Calls<'_> {
         row: &mut Row,
         index: usize,
         reads: &mut Reads,
-    ) -> Result<Option<Form>, String> {
+    ) -> Option<Form> {
         let (place, function) = (self.all.len(), self.functions[index].as_str());
         let Calls { statuses, unconfirmed, words, notes, operations, .. } = self;
         outcome::restore_result(columns, row, function);
-        let status = statuses.read(columns, row, function);
+        let observes = OBSERVING.contains(&function);
+        let of_read = if observes { self.read_statuses.take(columns, row) } else { None };
+        let status = statuses.read(columns, row, function, of_read);
         let ending = Ending {
             columns,
             row,
@@ -418,10 +444,13 @@ impl Calls<'_> {
             words,
             notes,
         };
-        let result = ending.outcome(place, reads)?;
+        let result = ending.outcome(place, reads);
+        if let Some(result) = result.as_ref().filter(|_| observes) {
+            self.omitted.take(place, result, columns, row);
+        }
         unconfirmed.take(place, index, status, columns, row);
         unconfirmed.take_overruled(place, &statuses.overruled);
-        Ok(result)
+        result
     }
 
     /// The time of a record's call, and that of its return if it has one.

@@ -34,6 +34,7 @@ mod own_object;
 mod parallel;
 mod pictures;
 mod random;
+mod reads;
 mod recorded;
 mod report;
 mod results;

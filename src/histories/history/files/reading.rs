@@ -144,6 +144,9 @@ impl Files {
             drop(records);
             records = read(needed)?;
         }
+        records
+            .resolve_omitted_values()
+            .map_err(|(file, fault)| self.sources[file].error(fault))?;
         notes.extend(records.finish().map_err(|why| self.error(faulty(0, why)))?);
         let (clients, events) = records.into_events();
         *self.names() = clients.names;

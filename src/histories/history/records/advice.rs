@@ -79,10 +79,7 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
             let or_null = if columns.first_null.is_some() { " or NULL" } else { "" };
             return format!("{lack}: its cell in `{}` is empty{or_null}", column.path);
         }
-        let paths = others.iter().take(MOST_NAMED).map(|column| format!("`{}`", column.path));
-        let paths = Vec::from_iter(paths).join(", ");
-        let unused = if paths.is_empty() { "" } else { ". These fields have no role: " };
-        return format!("{lack}: name it with `--fields {name}=NAME`{unused}{paths}");
+        return lacks_among(&lack, role, &others);
     };
     let hinted = others.iter().find(|column| column.hint == Some(role));
     if let Some((column, other)) = hinted.and_then(|it| Some((it, columns.displaced_by(it, role)?)))
@@ -99,6 +96,14 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
     }
     let advice = columns.advise_all(Cause::AbsentField, mappings);
     format!("{lack}: if the names mean that, use {advice}")
+}
+
+/// Completes the description of a `lack` for which none of the `unused` columns is a likely remedy.
+pub(super) fn lacks_among(lack: &str, role: Role, unused: &[&Column]) -> String {
+    let paths = unused.iter().take(MOST_NAMED).map(|column| format!("`{}`", column.path));
+    let paths = Vec::from_iter(paths).join(", ");
+    let heading = if paths.is_empty() { "" } else { ". These fields have no role: " };
+    format!("{lack}: name it with `--fields {}=NAME`{heading}{paths}", role.name())
 }
 
 /// One note for each field that had no role in any record.

@@ -173,6 +173,12 @@ impl<'a> Columns<'a> {
         self.fields.extended(&more)
     }
 
+    /// Whether a column is in the object that holds the function of a record.
+    pub fn is_input(&self, column: usize, row: &Row) -> bool {
+        let input = row.cell(Role::Function).and_then(|cell| self.all[cell.column].parent);
+        input.is_some() && self.all[column].parent == input
+    }
+
     /// The column whose values some records would lose if `column` got its role.
     pub fn displaced_by(&self, column: &Column, role: Role) -> Option<&Column> {
         // A field such as `ok` still counts by its name after it has lost its role.

@@ -1,6 +1,6 @@
 //! The outcome of a per-call record: its result, or an unknown outcome.
 
-use super::advice::{Notes, lacks};
+use super::advice::Notes;
 use super::columns::{Cell, Columns, Row};
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
@@ -87,18 +87,18 @@ pub(super) struct Ending<'a, 'b> {
 impl Ending<'_, '_> {
     /// What the call returned, or `None` if its outcome is unknown. The call will have this place
     /// among the records.
-    pub fn outcome(mut self, place: usize, reads: &mut Reads) -> Result<Option<Form>, String> {
+    pub fn outcome(mut self, place: usize, reads: &mut Reads) -> Option<Form> {
         if self.status == Status::Unknown {
-            return Ok(None);
+            return None;
         }
         let observes = OBSERVING.contains(&self.function);
         let outcome = match self.status {
-            Status::Missing if observes => return Ok(Some(Form::Nil)),
-            _ if observes => self.of_read(place, reads)?,
+            Status::Missing if observes => return Some(Form::Nil),
+            _ if observes => self.of_read(place, reads),
             _ => self.of_update(place),
         };
         for Cell { column: index, value } in self.row.others() {
-            let is_input = self.is_input(*index);
+            let is_input = self.columns.is_input(*index, self.row);
             let column = &mut self.columns.all[*index];
             if field_names::is_empty(value) || is_input || column.is_nested && value.is_map() {
                 continue;
@@ -122,19 +122,16 @@ impl Ending<'_, '_> {
                 column.suggestion.get_or_insert(Role::Ok);
             }
         }
-        Ok(outcome)
+        outcome
     }
 
-    fn of_read(&mut self, place: usize, reads: &mut Reads) -> Result<Option<Form>, String> {
+    fn of_read(&mut self, place: usize, reads: &mut Reads) -> Option<Form> {
         let row = self.row;
         if self.status == Status::Refused {
-            return Ok(self.unknown(
+            return self.unknown(
                 "reads have `ok` false, so their outcome is treated as unknown. If they found \
                  nothing, name that field with `--fields exists=NAME`.",
-            ));
-        }
-        if self.envelope().is_some() && ["get", "read"].contains(&self.function) {
-            return Err(lacks(Role::Result, "a value", self.columns, row));
+            );
         }
         let result = row.get(Role::Result);
         reads.have_found |= result.is_some();
@@ -150,7 +147,7 @@ impl Ending<'_, '_> {
             && *value != Form::Nil
             && result.is_none()
         {
-            let is_input = self.is_input(*column);
+            let is_input = self.columns.is_input(*column, row);
             let is_set = !field_names::is_zero(value);
             reads.have_values |= is_set || !is_input;
             if reads.have_results && is_set && !is_input {
@@ -158,7 +155,7 @@ impl Ending<'_, '_> {
             }
             reads.values.push((place, value.clone()));
         }
-        Ok(Some(result.cloned().unwrap_or(Form::Nil)))
+        Some(result.cloned().unwrap_or(Form::Nil))
     }
 
     fn of_update(&mut self, place: usize) -> Option<Form> {
@@ -309,13 +306,6 @@ impl Ending<'_, '_> {
         }
         self.unconfirmed.take_other_result(place, cell.column, field_names::is_zero(result));
         Some(Form::Nil)
-    }
-
-    /// Whether a column is in the object that holds the function.
-    fn is_input(&self, column: usize) -> bool {
-        let parent = |column: usize| self.columns.all[column].parent;
-        let input = self.row.cell(Role::Function).and_then(|cell| parent(cell.column));
-        input.is_some() && parent(column) == input
     }
 
     /// The fields of the record's `Output`, if that is an object without a field for the result.

@@ -82,8 +82,15 @@ impl Statuses {
         })
     }
 
-    /// What the fields other than the result say about a call of this function.
-    pub fn read(&mut self, columns: &mut Columns<'_>, row: &Row, function: &str) -> Status {
+    /// What the fields other than the result say about a call of this function. `of_read` is the
+    /// column for results in which a read has its status.
+    pub fn read(
+        &mut self,
+        columns: &mut Columns<'_>,
+        row: &Row,
+        function: &str,
+        of_read: Option<usize>,
+    ) -> Status {
         let class = Class::of(function);
         let observes = class == Class::Reads;
         let column_of = |role| row.cell(role).map(|cell| cell.column);
@@ -114,6 +121,7 @@ impl Statuses {
                     Some(false) => Status::Missing,
                     None => self.doubt(cell, row.line, false),
                 },
+                None if of_read == Some(cell.column) => self.of_status(cell, row.line, observes),
                 None if !is_in_scope => continue,
                 None if has(Role::Ok) && !is_data => match truth(&cell.value) {
                     Some(true) => Status::Succeeded,

@@ -1,0 +1,70 @@
+//! Records of reads whose value is not simply their `result`.
+
+use crate::advice::{advised, records};
+use crate::common::Recording;
+use crate::statuses::table;
+
+#[test]
+fn a_result_may_be_the_status_of_a_read() {
+    Recording::of("client,op,key,value,result,start,end\n0,put,x,a,OK,1,2\n1,get,x,a,OK,3,4\n")
+        .assert_says("kv", &[": holds", "a status in `result`", "!Warning"]);
+    for fine in ["OK", "success", "true", "200"] {
+        for (value, status, verdict) in [
+            ("b", fine, ": holds"),
+            ("a", fine, ": violated"),
+            ("", fine, ": violated"),
+            ("", "NOT_FOUND", ": violated"),
+            ("", "timeout", ": holds"),
+        ] {
+            let [a, read, b] =
+                ["write,,,a", "read,,,a", "write,,,b"].map(|call| format!("{call},{fine}"));
+            table("", &[&a, &read, &b, &format!("read,,,{value},{status}")])
+                .assert_says("register", &[verdict, "!never written"]);
+        }
+    }
+    records(&[
+        "'op':'read','output':{'result':'OK'}",
+        "'op':'write','value':1",
+        "'op':'read','output':{'result':'OK','value':1}",
+    ])
+    .assert_says("register", &[": holds", "!Warning"]);
+}
+
+#[test]
+fn the_value_of_a_read_is_not_dropped_without_a_warning() {
+    let rows = ["write,,,a,", "read,,,a,hit", "read,,,,timeout"];
+    advised(table("", &rows), "register", "result=value").assert_says("register", &[": holds"]);
+    for stale in ["a", "OK"] {
+        table("", &[&format!("write,,,{stale},"), "write,,,b,", &format!("read,,,b,{stale}")])
+            .assert_says("register", &[": violated", "differs from their `result`", "!--fields"]);
+    }
+}
+
+#[test]
+fn a_read_may_omit_an_empty_value() {
+    for (object, write, read) in [("kv", "Put", "Get"), ("queue", "enqueue", "dequeue")] {
+        let write = format!("'input':{{'type':'{write}','key':'x','value':'a'}}");
+        let read =
+            |output: &str| format!("'input':{{'type':'{read}','key':'x'}},'output':{{{output}}}");
+        for rest in ["'status':'ok'", "'revision':7", ""] {
+            let (nothing, found) =
+                (read(rest), read(format!("'value':'a',{rest}").trim_end_matches(',')));
+            records(&[&nothing, &write, &found])
+                .assert_says(object, &[": holds", "found nothing", "!Warning"]);
+            records(&[&write, &nothing, &found]).assert_says(object, &[": violated"]);
+        }
+        records(&[&write, &read("'status':'ok'")]).assert_says(object, &[": violated"]);
+    }
+    records(&["'op':'write','value':0", "'op':'read','output':{}"])
+        .assert_says("register", &["If they found 0"]);
+}
+
+#[test]
+fn a_value_under_another_name_is_not_taken_for_omitted() {
+    let history = |name: &str| {
+        let found = format!("'op':'read','output':{{'{name}':1}}");
+        records(&["'op':'read','output':{}", "'op':'write','value':1", &found])
+    };
+    advised(history("val"), "register", "result=output.val").assert_says("register", &[": holds"]);
+    history("body").assert_says("register", &["refused: history:1", "`output.body`"]);
+}
