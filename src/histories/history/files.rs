@@ -349,7 +349,7 @@ impl Files {
         let Some(source) = sources.iter().find(has_text).or(sources.first()) else {
             return Err(ImportError { file: PathBuf::new(), line: 0, reason: "no file".into() });
         };
-        let first = format.map_or_else(|| source.format(), Ok)?;
+        let mut first = format.map_or_else(|| source.format(), Ok)?;
         let has_records = match first {
             Format::JsonLines => records::begins_with_record(&mut source.text()?),
             _ => {
@@ -357,6 +357,10 @@ impl Files {
                 source.table_if(format, &Fields::default(), are_tables)?.is_some()
             }
         };
+        if has_records && first == Format::JepsenEdn {
+            // The title of a table only looks like EDN, in which a read of nil proves nothing.
+            first = Format::JepsenLog;
+        }
         let fields = fields.or(has_records.then(Fields::default));
         let parts = if fields.is_none() { parts_of_times(&sources, format) } else { None };
         Ok(Files {

@@ -44,12 +44,16 @@
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,
 //!   `true`, `false`, `null`, or a list or object in JSON is that value, and any other is a text.
 //!   `NULL` and `\N` count as empty.
+//! - A row that begins with `#`, `//` or `--` is a comment, unless it has all cells and a time.
+//! - Spaces around cells are removed if the header or an operation has some, or if one follows each
+//!   delimiter of a row.
 //! - A key with a dot is a text, and so is such a value of a `kv`. But its value `1.0`, as pandas
 //!   writes it, is `1`, unless the history writes both, or appends other texts with dots.
 
 mod advice;
 mod columns;
 mod decimals;
+mod dialect;
 mod fields;
 mod interval;
 mod invocation;
@@ -302,9 +306,7 @@ impl<'a> Records<'a> {
         }
         notes.extend(columns.decimals.warnings());
         notes.extend(calls.intervals.notes(columns));
-        notes.extend(columns.first_null.map(|line| {
-            format!("Cells with `NULL` or `\\N` are read as empty, first on line {line}.")
-        }));
+        notes.extend(columns.remarks.notes());
         for mapping in &columns.fields.mappings {
             let (role, path) = (mapping.role.name(), &mapping.path);
             if columns.all.iter().any(|column| is_same(&column.path, path)) {

@@ -21,6 +21,10 @@ fn every_way_to_save_a_table_gives_its_verdict() {
         (CSV.trim_end().to_owned(), 4),
         (CSV.replace(',', "\t"), 4),
         (CSV.replace(',', ", "), 4),
+        (format!("{header}\n{}", rows.replace(',', ", ")), 4),
+        (format!("{header}\n{}", rows.replace(',', "  ,")), 4),
+        (format!("{header}\n{}", rows.replace(',', ",\t")), 4),
+        (CSV.replace(',', ", ").replace("put, x, a", "\"put\", \"x\", \"a\""), 4),
         (CSV.replace('\n', "\r"), 4),
         (CSV.replace('\n', ",\n"), 4),
         (CSV.replace(header, &header.to_uppercase()), 4),
@@ -51,6 +55,14 @@ fn a_broken_table_is_refused_with_its_cause() {
         (CSV.replace("result", "key"), ":1: the header has the field `key` twice"),
         (CSV.replace(",b,", ",,"), ":3: the record has no field for `value`"),
         (CSV.replace("13,", "1.77E+18,"), ":3: `start` is \"1.77E+18\", which is not a time"),
+        (CSV.replace(",16,17", ""), "the file may be cut off"),
+        (CSV.replace(",13,15", ""), "!cut off"),
+        (CSV.replace(",15", "").replace(',', "\t"), "trailing tabs were trimmed"),
+        (CSV.replace(',', "|"), ":1: the cells are separated by pipes"),
+        (CSV.replace(',', " | "), ":1: the cells are separated by pipes"),
+        (CSV.replace("c2", "partition begins\nc2"), "if it is a comment"),
+        (CSV.replace("c2", "# he said,\"stop\nc2"), "a quote in this row is not closed"),
+        (CSV.replace(",b,", ", \"b,c\","), "the space before the quote"),
         (format!("c0,put,x,z,,1,2\n{CSV}"), ":1: this call stands above the header"),
         ("process,type,f,value\n0,invoke,put,1\n".to_owned(), "one row for each event"),
     ] {
@@ -139,4 +151,23 @@ fn a_table_is_told_from_edn_and_from_a_table_of_other_things() {
 fn an_empty_value_is_not_sought_in_another_column() {
     Recording::of("op,key,value,start,end,host\nput,x,,1,2,a\n")
         .assert_says("kv", &["refused", "!value=host"]);
+}
+
+#[test]
+fn comments_between_rows_are_skipped() {
+    for comment in ["# partition begins", "#x", "  // n1, n2", "-- healed", "# a,b,c,d,e,f,g"] {
+        Recording::of(&CSV.replace("c2", &format!("{comment}\nc2")))
+            .assert_says("kv", &["3 calls", ": violated", "skipped, first on line 4", "!Warning"]);
+    }
+    let marked = CSV.replace("\nc", "\n#");
+    Recording::of(&marked).assert_says("kv", &[": violated", "is read as a call"]);
+    Recording::of(&marked.replace(",16,17", "")).assert_says("kv", &["cut off"]);
+    let lost = "#run\nop,value,result,start,end\nwrite,1,,1,2\nread,,1,3,4\nread,,,5,6\n";
+    Recording::of_files(&[("a.csv", lost)]).assert_says("register", &[": violated"]);
+}
+
+#[test]
+fn spaces_that_may_be_data_are_kept_and_named() {
+    Recording::of(&CSV.replace(",b,", ",a ,"))
+        .assert_says("kv", &[": violated", "The spaces around"]);
 }

@@ -213,7 +213,8 @@ impl Files {
                 && source.is_named_as_table()
             {
                 let reason = "CSV needs a header that names at least three fields, such as \
-                              `client,op,value,result,start,end`, and no `--format`";
+                              `client,op,value,result,start,end`, with commas, semicolons or tabs, \
+                              and no `--format`";
                 return Err(source.error(faulty(0, reason)));
             } else {
                 notes.extend(without_events(source, &skipped)?);

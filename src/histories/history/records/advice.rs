@@ -76,7 +76,7 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
     let Some(own) = suggested(role) else {
         let mut empty = row.empty_columns.iter().map(|column| &columns.all[*column]);
         if let Some(column) = empty.find(|column| column.can_have(role)) {
-            let or_null = if columns.first_null.is_some() { " or NULL" } else { "" };
+            let or_null = if columns.remarks.null.is_some() { " or NULL" } else { "" };
             return format!("{lack}: its cell in `{}` is empty{or_null}", column.path);
         }
         return lacks_among(&lack, role, &others);

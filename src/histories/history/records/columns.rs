@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::decimals::Decimals;
+use super::dialect::Remarks;
 use super::fields::{Fields, is_same, plain, unit};
 use super::proposals::{Advice, AdviceLog, Cause, Detail, Proposal};
 use super::roles::{ROLES, Role, words};
@@ -83,8 +84,7 @@ pub(super) struct Columns<'a> {
     recent: Vec<[usize; 2]>,
     /// For each role the number of records with a value in it.
     filled: [usize; ROLES.len()],
-    /// The first line of a table with a cell such as `NULL`.
-    pub first_null: Option<usize>,
+    pub remarks: Remarks,
     pub decimals: Decimals,
     /// Where advice is recorded, unless the reading is only a preview.
     pub advice: Option<&'a AdviceLog>,
@@ -148,7 +148,7 @@ impl<'a> Columns<'a> {
             outermost: BTreeMap::new(),
             recent: Vec::new(),
             filled: Default::default(),
-            first_null: None,
+            remarks: Remarks::default(),
             decimals: Decimals::default(),
             advice: None,
         }

@@ -40,7 +40,7 @@ pub(super) fn function(
     };
     let name = match row.get(Role::Function) {
         None => return Err(lacks(Role::Function, "a function", columns, row)),
-        Some(Form::String(name)) => name.to_lowercase(),
+        Some(Form::String(name)) => name.trim().to_lowercase(),
         Some(Form::Boolean(truth)) => of_code(Some(usize::from(*truth)))?,
         Some(Form::Integer(code)) => of_code(usize::try_from(*code).ok())?,
         Some(_) => {

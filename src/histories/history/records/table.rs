@@ -10,10 +10,11 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::io::{BufRead, Read};
 
-use csv::{ByteRecord, Reader, ReaderBuilder, Terminator};
+use csv::ByteRecord;
 
 use super::columns::{Cell, Column, Columns, Row, RowSink};
 use super::decimals::Decimals;
+use super::dialect::{Dialect, OPEN_QUOTE, has_padding, is_marked, is_spaced, unpadded};
 use super::fields::{Fields, plain};
 use super::roles::Role;
 use crate::history::edn::Form;
@@ -32,12 +33,16 @@ const FEWEST_COLUMNS: usize = 3;
 /// What databases export for a cell without a value.
 const SQL_NULLS: [&str; 2] = ["NULL", "\\N"];
 
+/// The roles whose cells are compared with each other.
+const DATA: [Role; 5] = [Role::Key, Role::Value, Role::From, Role::To, Role::Result];
+
 /// How a table is written.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(in crate::history) struct Table {
-    delimiter: u8,
-    line_end: u8,
+    dialect: Dialect,
     rows_before_header: usize,
+    /// Whether the first rows show that the spaces around cells mean nothing.
+    is_padded: bool,
 }
 
 impl Table {
@@ -53,11 +58,15 @@ impl Table {
         let line_end = if start.contains(&b'\n') { b'\n' } else { b'\r' };
         let mut columns = Columns::new(fields);
         let mut best = None;
-        for delimiter in *b",;\t" {
-            let table = Table { delimiter, line_end, rows_before_header: 0 };
+        let first_rows = |dialect: Dialect, count| {
             let mut text = &start[..];
-            let rows = table.reader(&mut text).into_byte_records().map_while(Result::ok);
-            for (index, row) in rows.take(FIRST_ROWS).enumerate() {
+            let rows = dialect.reader(&mut text).into_byte_records().map_while(Result::ok);
+            Vec::from_iter(rows.take(count))
+        };
+        // Pipes are only recognised, so that the refusal can name them.
+        for delimiter in *b",;\t|" {
+            let dialect = Dialect { delimiter, line_end };
+            for (index, row) in first_rows(dialect, FIRST_ROWS).into_iter().enumerate() {
                 let names = Vec::from_iter(names(&row).filter(|name| !name.is_empty()));
                 // The lines of Jepsen's logs have keywords.
                 if names.len() < FEWEST_COLUMNS || names.iter().any(|name| name.starts_with(':')) {
@@ -68,23 +77,32 @@ impl Table {
                     let column = columns.find(None, name);
                     roles.extend(columns.all[column].likely_role());
                 }
-                let score = (roles.len(), names.len());
+                let score = (roles.len(), !is_marked(&row), names.len());
                 let is_data = names.iter().any(|name| name.starts_with(char::is_numeric));
                 if (is_named_as_table && !is_data || roles.len() >= FEWEST_COLUMNS)
                     && best.is_none_or(|(highest, _)| highest < score)
                 {
-                    best = Some((score, Table { rows_before_header: index, ..table }));
+                    best = Some((
+                        score,
+                        Table { dialect, rows_before_header: index, is_padded: false },
+                    ));
                 }
             }
         }
-        best.map(|(_, table)| table)
+        let (_, mut table) = best?;
+        table.survey(
+            &first_rows(table.dialect, 2 * FIRST_ROWS)[table.rows_before_header..],
+            &mut columns,
+        );
+        Some(table)
     }
 
-    /// Only the last byte of a line ends a row, so that the reader counts the lines exactly.
-    fn reader(self, text: &mut dyn Read) -> Reader<&mut dyn Read> {
-        let mut builder = ReaderBuilder::new();
-        builder.delimiter(self.delimiter).terminator(Terminator::Any(self.line_end));
-        builder.has_headers(false).flexible(true).from_reader(text)
+    /// Looks at the header and the rows that follow it.
+    fn survey(&mut self, rows: &[ByteRecord], columns: &mut Columns<'_>) {
+        let Ok(header) = Header::of(&rows[0], columns) else { return };
+        let mut calls = rows[1..].iter().filter(|row| !is_marked(row));
+        self.is_padded = rows[0].iter().skip(1).any(|name| name.starts_with(b" "))
+            || calls.any(|row| header.shows_padding(row));
     }
 
     /// Passes each record of a text to `sink`.
@@ -94,80 +112,111 @@ impl Table {
         columns: &mut Columns<'_>,
         sink: RowSink<'_>,
     ) -> Result<(), Fault> {
-        let line_end = [self.line_end];
+        let line_end = [self.dialect.line_end];
         let mut text = text.chain(&line_end[..]);
-        let mut reader = self.reader(&mut text);
+        let mut reader = self.dialect.reader(&mut text);
         let mut next = |record: &mut ByteRecord| {
             let is_read = reader.read_byte_record(record);
             let is_read = is_read.map_err(|error| faulty(0, format!("can't be read: {error}")))?;
             let position = reader.position();
-            let line = match self.line_end {
+            let line = match self.dialect.line_end {
                 b'\n' => position.line() as usize - 1 - line_feeds(record.as_slice()),
                 _ => position.record() as usize,
             };
             Ok(is_read.then_some(line.max(1)))
         };
-        let mut header = ByteRecord::new();
+        let mut names = ByteRecord::new();
         let mut row = Row::default();
         let mut title = Vec::new();
         for _ in 0..=self.rows_before_header {
-            title.push((row.line, header.clone()));
-            row.line = next(&mut header)?.unwrap_or(0);
+            title.push((row.line, names.clone()));
+            row.line = next(&mut names)?.unwrap_or(0);
         }
-        let indices = columns_of(&header, columns).map_err(|why| faulty(row.line, why))?;
-        let has_time = |cells: &ByteRecord| {
-            let mut times =
-                cells.iter().zip(&indices).filter(|(_, it)| columns.all[**it].can_have(Role::Call));
-            times.any(|(cell, _)| cell.trim_ascii().first().is_some_and(u8::is_ascii_digit))
-        };
+        if self.dialect.delimiter == b'|' {
+            return Err(faulty(row.line, WITH_PIPES));
+        }
+        let header = Header::of(&names, columns).map_err(|why| faulty(row.line, why))?;
         if let Some((line, _)) =
-            title.iter().find(|(_, it)| it.len() == header.len() && has_time(it))
+            title.iter().find(|(_, cells)| cells.len() == names.len() && header.is_call(cells))
         {
             return Err(faulty(*line, "this call stands above the header: move the header up"));
         }
-        let is_padded = header.iter().skip(1).any(|name| name.starts_with(b" "));
         let mut record = ByteRecord::new();
         while let Some(line) = next(&mut record)? {
-            if record.as_slice().trim_ascii().is_empty() || record == header {
+            if record.as_slice().trim_ascii().is_empty()
+                || record == names
+                || self.is_comment(&record, line, &header, columns)?
+            {
                 continue;
             }
+            let mut is_last = || next(&mut ByteRecord::new()) == Ok(None);
+            self.dialect
+                .check_shape(&record, names.len(), &mut is_last)
+                .map_err(|why| faulty(line, why))?;
             row.line = line;
-            row.cells.clear();
-            row.empty_columns.clear();
-            self.check_shape(&record, header.len()).map_err(|why| faulty(line, why))?;
-            for (bytes, &column) in record.iter().zip(&indices) {
-                let text = str::from_utf8(bytes).map_err(|_| faulty(line, NOT_UTF_8))?;
-                let text = if is_padded { text.trim() } else { text.trim_end_matches('\r') };
-                if text == "invoke" && columns.all[column].path == "type" {
-                    return Err(faulty(line, OF_EVENTS));
-                }
-                let is_null = SQL_NULLS.contains(&text);
-                columns.first_null = columns.first_null.or(is_null.then_some(line));
-                let text = if is_null { "" } else { text };
-                row.empty_columns.extend(text.is_empty().then_some(column));
-                let value = self.value(text, &columns.all[column], &mut columns.decimals);
-                row.cells.extend(value.map(|value| Cell { column, value }));
-            }
-            columns.assign_roles(&mut row);
+            self.fill(&mut row, &record, &header, columns).map_err(|why| faulty(line, why))?;
             sink(columns, &mut row)?;
         }
         Ok(())
     }
 
-    fn check_shape(self, record: &ByteRecord, width: usize) -> Result<(), String> {
-        let is_row = |line: &[u8]| line.split(|byte| *byte == self.delimiter).count() >= width;
-        let has_rows = |cell: &[u8]| cell.split(|byte| *byte == self.line_end).skip(1).any(is_row);
-        if record.as_slice().contains(&self.line_end) && record.iter().any(has_rows) {
-            return Err("a quote in this row is not closed".to_owned());
+    fn is_comment(
+        self,
+        record: &ByteRecord,
+        line: usize,
+        header: &Header,
+        columns: &mut Columns<'_>,
+    ) -> Result<bool, Fault> {
+        if !is_marked(record) {
+            return Ok(false);
         }
-        let cause = if record.len() < width {
-            "the file may be cut off"
-        } else if record.iter().skip(width).any(|cell| !cell.trim_ascii().is_empty()) {
-            "a cell with a delimiter needs quotes"
-        } else {
-            return Ok(());
-        };
-        Err(format!("the row has {} cells, but the header has {width}: {cause}", record.len()))
+        // Where calls begin like comments, a short row may be a call that is cut off.
+        let may_be_call = columns.remarks.marked_call.is_some() && record.len() > 1;
+        if may_be_call || record.len() >= header.columns.len() && header.is_call(record) {
+            columns.remarks.marked_call.get_or_insert(line);
+            return Ok(false);
+        }
+        if record.as_slice().contains(&self.dialect.line_end) {
+            return Err(faulty(line, OPEN_QUOTE));
+        }
+        columns.remarks.comment.get_or_insert(line);
+        Ok(true)
+    }
+
+    /// Replaces the cells of a row with those of a record.
+    fn fill(
+        self,
+        row: &mut Row,
+        record: &ByteRecord,
+        header: &Header,
+        columns: &mut Columns<'_>,
+    ) -> Result<(), &'static str> {
+        row.cells.clear();
+        row.empty_columns.clear();
+        let is_padded = self.is_padded || header.shows_padding(record);
+        for (bytes, &index) in record.iter().zip(&header.columns) {
+            let column = &columns.all[index];
+            let text = str::from_utf8(bytes).map_err(|_| NOT_UTF_8)?;
+            let mut text = if is_padded { unpadded(text) } else { text.trim_end_matches('\r') };
+            if text == "invoke" && column.path == "type" {
+                return Err(OF_EVENTS);
+            }
+            if SQL_NULLS.contains(&text) {
+                columns.remarks.null.get_or_insert(row.line);
+                text = "";
+            }
+            if text.is_empty() {
+                row.empty_columns.push(index);
+            } else if has_padding(text.as_bytes()) && DATA.iter().any(|role| column.can_have(*role))
+            {
+                columns.remarks.spaces.get_or_insert(row.line);
+            }
+            if let Some(value) = self.value(text, column, &mut columns.decimals) {
+                row.cells.push(Cell { column: index, value });
+            }
+        }
+        columns.assign_roles(row);
+        Ok(())
     }
 
     fn value(self, text: &str, column: &Column, decimals: &mut Decimals) -> Option<Form> {
@@ -178,7 +227,8 @@ impl Table {
         let is_time = [Role::Call, Role::Return, Role::Duration].map(|it| column.can_have(it));
         if is_time.contains(&true) && text != "null" {
             // Spreadsheets use semicolons where the comma is the decimal mark.
-            let text = if self.delimiter == b';' { text.replace(',', ".") } else { text.into() };
+            let text =
+                if self.dialect.delimiter == b';' { text.replace(',', ".") } else { text.into() };
             return Some(Form::String(text));
         }
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte));
@@ -208,21 +258,52 @@ impl Table {
 
 const NOT_UTF_8: &str = "the row is not UTF-8: save the file as CSV in UTF-8";
 
+const WITH_PIPES: &str = "the cells are separated by pipes (`|`): save the table with commas, \
+    semicolons or tabs, and without borders";
+
 const OF_EVENTS: &str = "this table has one row for each event, but CSV needs one row for each \
     call: join the rows of each call, or write the events as JSON Lines";
 
 fn names(header: &ByteRecord) -> impl Iterator<Item = String> {
-    header.iter().map(|name| String::from_utf8_lossy(name).trim().to_owned())
+    header.iter().map(|name| unpadded(&String::from_utf8_lossy(name)).to_owned())
 }
 
-/// The column of each cell of the header. A cell without a name is named after its position.
-fn columns_of(header: &ByteRecord, columns: &mut Columns<'_>) -> Result<Vec<usize>, String> {
-    let name = |(position, name): (usize, String)| {
-        Cow::from(if name.is_empty() { format!("column{position}") } else { name })
-    };
-    let names = Vec::from_iter((1..).zip(names(header)).map(name));
-    match field_names::repeated(&names) {
-        Some(name) => Err(format!("the header has the field `{}` twice", plain(name))),
-        None => Ok(names.iter().map(|name| columns.find(None, name)).collect()),
+/// What the header says about the cells of each row.
+struct Header {
+    /// The column of each cell.
+    columns: Vec<usize>,
+    /// The positions of the function, and of the time of the call.
+    function: Option<usize>,
+    call: Option<usize>,
+}
+
+impl Header {
+    /// A cell without a name is named after its position.
+    fn of(row: &ByteRecord, columns: &mut Columns<'_>) -> Result<Header, String> {
+        let name = |(position, name): (usize, String)| {
+            Cow::from(if name.is_empty() { format!("column{position}") } else { name })
+        };
+        let names = Vec::from_iter((1..).zip(names(row)).map(name));
+        if let Some(name) = field_names::repeated(&names) {
+            return Err(format!("the header has the field `{}` twice", plain(name)));
+        }
+        let indices = Vec::from_iter(names.iter().map(|name| columns.find(None, name)));
+        let position = |role| indices.iter().position(|index| columns.all[*index].can_have(role));
+        Ok(Header {
+            function: position(Role::Function),
+            call: position(Role::Call),
+            columns: indices,
+        })
+    }
+
+    fn is_call(&self, row: &ByteRecord) -> bool {
+        let time = self.call.and_then(|position| row.get(position));
+        time.is_some_and(|time| time.trim_ascii().first().is_some_and(u8::is_ascii_digit))
+    }
+
+    /// Whether a row has spaces that can't be data.
+    fn shows_padding(&self, row: &ByteRecord) -> bool {
+        self.function.and_then(|position| row.get(position)).is_some_and(has_padding)
+            || is_spaced(row)
     }
 }
