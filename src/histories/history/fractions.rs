@@ -80,3 +80,31 @@ pub(super) fn in_parts(number: &str, parts: u64) -> Option<i128> {
     let size = digits.fold(0, shift).saturating_add(5) / 10;
     Some(if is_negative { -size } else { size })
 }
+
+/// How much of a time is left in the way it is written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Precision {
+    /// It has all digits before the decimal point, as `1.0005E+03` does.
+    Full,
+    /// It omits digits that may be zeros, as `2E+03` does.
+    Doubtful,
+    /// It is a long timestamp as a spreadsheet rounds it, such as `1.77E+18`.
+    Lost,
+}
+
+/// The power of ten from which spreadsheets show a number with an exponent by default.
+const ROUNDED_POWER: usize = 11;
+
+pub(super) fn precision(time: &str) -> Precision {
+    let Some((mantissa, exponent)) = time.trim().split_once(['e', 'E']) else {
+        return Precision::Full;
+    };
+    let places = mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len());
+    match exponent.parse::<usize>() {
+        Ok(power) if power > places => {
+            let is_rounded = exponent.starts_with('+') && power >= ROUNDED_POWER;
+            if is_rounded && places < SAFE_DIGITS { Precision::Lost } else { Precision::Doubtful }
+        }
+        _ => Precision::Full,
+    }
+}

@@ -39,6 +39,8 @@
 //! - The units of `duration` and `call` come from `--fields`, or from a name such as `duration_ms`,
 //!   or from a value such as `"1.5ms"`. If neither has a unit, they have the same.
 //! - A `return` is converted if `--fields` or the names give it another unit than `call`.
+//! - A time may have an exponent. If it then omits digits, as `2E+03` does, it causes a warning. A
+//!   timestamp that a spreadsheet has rounded, such as `1.77E+18`, is an error.
 //! - Mapping a role to a field that no record has is an error, or a warning if the role is
 //!   optional.
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,

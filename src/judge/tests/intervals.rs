@@ -62,3 +62,20 @@ fn a_duration_beside_ends_is_used_or_named() {
     }
     Recording::of(table).assert_says("register", &[": violated", "!Warning"]);
 }
+
+#[test]
+fn a_time_may_have_an_exponent() {
+    for (end, start, expected) in [
+        ("1.0005E+03", "1.0006E+03", [": violated", "!Warning"]),
+        ("1.0005E+03", "1000.5", [": holds", "!Warning"]),
+        ("1.772359200250000000e+18", "1772359200250000001", [": violated", "!Warning"]),
+        ("1.0005E+03", "2E+03", [": violated", "omits digits, first on line 3"]),
+    ] {
+        let text =
+            format!("op,value,result,start,end\nwrite,1,,5E-01,{end}\nread,,,{start},{start}");
+        Recording::of(&text).assert_says("register", &expected);
+        Recording::of(&text.replace(',', ";").replace('.', ",")).assert_says("register", &expected);
+    }
+    Recording::of("op,value,result,start,duration\nwrite,1,,1,1.5E+01\nread,,,17,1")
+        .assert_says("register", &[": violated"]);
+}

@@ -8,7 +8,8 @@ use super::fields::unit;
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use crate::history::edn::Form;
-use crate::history::{fractions, iso_time};
+use crate::history::fractions::{self, Precision};
+use crate::history::iso_time;
 
 /// Times count in billionths, since some recorders write seconds with a fraction.
 pub(super) const FINE: i128 = 1_000_000_000;
@@ -34,6 +35,8 @@ pub(super) struct Intervals {
     with_one_unit: Option<[usize; 2]>,
     /// The columns of a call and its return, if that is a whole number of a larger unit.
     with_coarse_return: Option<[usize; 2]>,
+    /// The first line with a time such as `2E+03`.
+    abbreviated: Option<usize>,
 }
 
 impl Intervals {
@@ -48,6 +51,11 @@ impl Intervals {
             let date = text.and_then(date);
             let time = date.map(|date| (date * FINE).min(NEVER)).or_else(|| number(text?));
             let time = time.ok_or_else(|| unreadable(role, "a time", TIMES, columns, row))?;
+            if let (None, Some(Form::String(text))) = (date, text)
+                && fractions::precision(text) == Precision::Doubtful
+            {
+                self.abbreviated.get_or_insert(row.line);
+            }
             let is_set = role == Role::Call || time > 0 && time != NEVER;
             if is_set && *self.has_dates.get_or_insert(date.is_some()) != date.is_some() {
                 return Err(iso_time::MIXED.to_owned());
@@ -106,8 +114,14 @@ impl Intervals {
                  record both in one unit."
             )
         });
+        let of_exponents = self.abbreviated.map(|line| {
+            format!(
+                "Warning: a time with an exponent omits digits, first on line {line}. If it is \
+                 rounded, calls may seem to overlap, which hides violations. Save all digits."
+            )
+        });
         let of_durations = self.assumes_unit.then(|| of_durations.to_owned());
-        of_durations.into_iter().chain(of_returns).chain(of_rounding)
+        of_durations.into_iter().chain(of_returns).chain(of_rounding).chain(of_exponents)
     }
 
     /// The time at which the `duration` of a record ends.
@@ -146,8 +160,7 @@ fn date(value: &Form) -> Option<i128> {
 fn number(value: &Form) -> Option<i128> {
     let parts = match value {
         Form::Integer(number) => Some(i128::from(*number) * FINE),
-        // A spreadsheet rounds a long timestamp to such a text as `1.77E+18`.
-        Form::String(text) if text.contains('+') => None,
+        Form::String(text) if fractions::precision(text) == Precision::Lost => None,
         Form::String(text) => fractions::in_parts(text.trim(), FINE as u64),
         Form::Other(Edn::Double(number)) => fractions::in_parts(&number.0.to_string(), FINE as u64),
         Form::Other(Edn::Symbol(digits)) => fractions::in_parts(digits, FINE as u64),
