@@ -138,6 +138,14 @@ pub struct Source {
     path: PathBuf,
     /// The contents of a pipe.
     kept: Option<Cow<'static, [u8]>>,
+    layout: Layout,
+}
+
+/// How a file holds its events or records, beyond what its [`Format`] says.
+#[derive(Clone, Debug)]
+enum Layout {
+    Plain,
+    TableOfEvents(Table),
 }
 
 /// The greatest size of a text in UTF-16, which is converted as a whole.
@@ -151,7 +159,7 @@ impl Source {
             false if fs::metadata(path)?.is_file() => None,
             false => Some(fs::read(path)?.into()),
         };
-        Ok(Source { path: path.to_owned(), kept })
+        Ok(Source { path: path.to_owned(), kept, layout: Layout::Plain })
     }
 
     /// The text of the file in UTF-8, from the beginning.
@@ -242,13 +250,41 @@ impl Source {
         Ok(Table::detect(&mut self.text()?, fields, is_expected))
     }
 
+    fn find_layout(&self, format: Option<Format>, fields: &Fields) -> Result<Layout, ImportError> {
+        let table = self.table(format, fields)?.filter(|table| table.has_events());
+        Ok(table.map_or(Layout::Plain, Layout::TableOfEvents))
+    }
+
+    fn is_table_of_events(&self) -> bool {
+        matches!(self.layout, Layout::TableOfEvents(_))
+    }
+
+    /// Hands every event of the file to `sink`, and returns the lines that are skipped.
+    fn events(
+        &self,
+        format: Option<Format>,
+        watch: &mut Watch,
+        sink: Sink<'_>,
+    ) -> Result<Skipped, ImportError> {
+        let skipped = if let Layout::TableOfEvents(table) = self.layout {
+            let notes = records::events_of_table(table, &mut self.text()?, watch, sink);
+            notes.map(|notes| Skipped { notes, ..Skipped::default() })
+        } else {
+            let format = format.map_or_else(|| self.format(), Ok)?;
+            events(&mut self.text()?, (format, watch), sink)
+        };
+        skipped.map_err(|fault| self.error(fault))
+    }
+
     /// What the first events of the file show of its times.
     fn first_times(&self, format: Option<Format>) -> Watch {
         let (mut watch, mut first) = (Watch::default(), 0..FIRST_EVENTS);
         watch.processes = Processes::survey();
         let sink: Sink<'_> = &mut |_| first.next().map(drop).ok_or_else(|| faulty(0, "enough"));
         // A log has no times, and one without events would be read to its end.
-        if format.or_else(|| self.format().ok()) != Some(Format::JepsenLog) {
+        if self.is_table_of_events()
+            || format.or_else(|| self.format().ok()) != Some(Format::JepsenLog)
+        {
             self.preview(format, &mut watch, sink);
         }
         watch
@@ -257,10 +293,7 @@ impl Source {
     /// Passes events to `sink` up to the first error, which comes again when the file is read.
     fn preview(&self, format: Option<Format>, watch: &mut Watch, sink: Sink<'_>) {
         watch.is_preview = true;
-        if let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
-        {
-            let _ = events(&mut text, (format, watch), sink);
-        }
+        let _ = self.events(format, watch, sink);
     }
 }
 
@@ -341,23 +374,28 @@ impl Files {
     }
 
     fn of_sources(
-        sources: Vec<Source>,
+        mut sources: Vec<Source>,
         format: Option<Format>,
         fields: Option<Fields>,
     ) -> Result<Files, ImportError> {
+        for source in &mut sources {
+            source.layout =
+                source.find_layout(format, fields.as_ref().unwrap_or(&Fields::default()))?;
+        }
         let has_text = |source: &&Source| !source.is_blank();
         let Some(source) = sources.iter().find(has_text).or(sources.first()) else {
             return Err(ImportError { file: PathBuf::new(), line: 0, reason: "no file".into() });
         };
         let mut first = format.map_or_else(|| source.format(), Ok)?;
         let has_records = match first {
+            _ if source.is_table_of_events() => false,
             Format::JsonLines => records::begins_with_record(&mut source.text()?),
             _ => {
                 let are_tables = sources.iter().all(Source::is_named_as_table);
                 source.table_if(format, &Fields::default(), are_tables)?.is_some()
             }
         };
-        if has_records && first == Format::JepsenEdn {
+        if (has_records || source.is_table_of_events()) && first == Format::JepsenEdn {
             // The title of a table only looks like EDN, in which a read of nil proves nothing.
             first = Format::JepsenLog;
         }
@@ -384,7 +422,7 @@ impl Files {
     pub fn of_text(text: &str) -> Files {
         let kept = Some(text.as_bytes().to_vec().into());
         let first = Format::detect(text.as_bytes()).unwrap_or(Format::JepsenLog);
-        let sources = vec![Source { path: "the text".into(), kept }];
+        let sources = vec![Source { path: "the text".into(), kept, layout: Layout::Plain }];
         let (parts, homes) = (parts_of_times(&sources, Some(first)), OnceLock::new());
         Files {
             sources,

@@ -40,6 +40,8 @@ pub(super) struct Skipped {
     pub foreign_call: Option<usize>,
     /// The last line, if it has no line end. Nothing else shows that a value of a log is complete.
     pub unfinished: Option<usize>,
+    /// What the reader of a table has to say.
+    pub notes: Vec<String>,
 }
 
 /// Parses a log, passes every event to `sink` in order, and returns the lines that are no events.

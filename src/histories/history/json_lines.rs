@@ -60,30 +60,30 @@ use crate::value::is_integer;
 
 /// One line of the file.
 #[derive(Debug, Default, Serialize)]
-struct Line<V> {
-    process: Option<V>,
-    r#type: Option<Type>,
-    f: Option<String>,
+pub(super) struct Line<V> {
+    pub process: Option<V>,
+    pub r#type: Option<Type>,
+    pub f: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    key: Option<V>,
+    pub key: Option<V>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    value: Option<V>,
-    time: Option<V>,
+    pub value: Option<V>,
+    pub time: Option<V>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    session: Option<u32>,
+    pub session: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    node: Option<V>,
+    pub node: Option<V>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    sync: Option<Sync>,
+    pub sync: Option<Sync>,
     #[serde(skip)]
-    index: Option<V>,
+    pub index: Option<V>,
     #[serde(skip)]
-    is_final: Option<Form>,
+    pub is_final: Option<Form>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
-enum Type {
+pub(super) enum Type {
     Invoke,
     Ok,
     Fail,
@@ -117,6 +117,17 @@ fn emit(
 ) -> Result<(), Fault> {
     let fields = serde_json::Deserializer::from_str(text).deserialize_map(Line::default());
     let (fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
+    emit_parsed(line, fields, other, watch, sink)
+}
+
+/// Passes the event with these fields to `sink`.
+pub(super) fn emit_parsed(
+    line: usize,
+    fields: Line<AsEdn>,
+    other: Undefined<'_>,
+    watch: &mut Watch,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<(), Fault> {
     let Line { process, r#type, f, key, value, time, session, node, sync, index, .. } = fields;
     let missing = |name| faulty(line, lacks_field(name, &other.names));
     let fault = |reason| faulty(line, reason);
@@ -336,7 +347,7 @@ pub(super) fn write(event: &ExportedEvent<'_>, out: &mut impl Write) -> io::Resu
 }
 
 /// Converts a value to JSON. What JSON can't express is written as EDN in a string.
-fn as_json(value: &Form) -> Json {
+pub(super) fn as_json(value: &Form) -> Json {
     match value {
         Form::Nil => Json::Null,
         Form::Boolean(truth) => Json::Bool(*truth),

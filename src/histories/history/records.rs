@@ -71,6 +71,7 @@ mod scope;
 mod status;
 mod status_words;
 mod table;
+mod table_events;
 mod unconfirmed;
 
 use std::collections::BTreeMap;
@@ -101,6 +102,7 @@ use unconfirmed::Unconfirmed;
 pub use fields::Fields;
 pub(super) use json::begins_with_record;
 pub(super) use table::Table;
+pub(super) use table_events::events_of_table;
 
 fn rows(
     text: &mut dyn BufRead,
@@ -109,6 +111,7 @@ fn rows(
     sink: RowSink<'_>,
 ) -> Result<(), Fault> {
     match table {
+        Some(table) if table.has_events() => Err(faulty(0, table::OF_EVENTS)),
         Some(table) => table.rows(text, columns, sink),
         None => json::rows(text, columns, sink),
     }

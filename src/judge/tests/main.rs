@@ -11,6 +11,7 @@ mod common;
 mod declarations;
 mod dialects;
 mod digest;
+mod event_tables;
 mod events;
 mod evidence;
 mod explanations;

@@ -64,7 +64,7 @@ fn a_broken_table_is_refused_with_its_cause() {
         (CSV.replace("c2", "# he said,\"stop\nc2"), "a quote in this row is not closed"),
         (CSV.replace(",b,", ", \"b,c\","), "the space before the quote"),
         (format!("c0,put,x,z,,1,2\n{CSV}"), ":1: this call stands above the header"),
-        ("process,type,f,value\n0,invoke,put,1\n".to_owned(), "one row for each event"),
+        ("process,type,f,start\n0,invoke,get,1\n".to_owned(), "one row for each event"),
     ] {
         Recording::of(&text).assert_says("kv", &["refused", cause]);
     }

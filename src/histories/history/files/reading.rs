@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use seedbed_support::plural::counted_as;
 
-use super::{Files, ImportError, Sink, Source, events};
+use super::{Files, ImportError, Sink, Source};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::jepsen_log::Skipped;
 use crate::history::operations::SkippedEvents;
@@ -184,23 +184,25 @@ impl Files {
         let mut watch = self.watch();
         let mut skipped_lines = 0;
         for (file, source) in self.sources.iter().enumerate() {
-            let format = self.format.map_or_else(|| source.format(), Ok)?;
-            if has_several && source.table_if(self.format, &Fields::default(), false)?.is_some() {
+            if has_several
+                && !source.is_table_of_events()
+                && source.table_if(self.format, &Fields::default(), false)?.is_some()
+            {
                 let reason = "this table has records, which can't be merged with files of events";
                 return Err(source.error(faulty(0, reason)));
             }
             watch.begin_file();
             watch.other_fields.file = file;
             let mut has_events = false;
-            let skipped = events(&mut source.text()?, (format, &mut watch), &mut |event| {
+            let mut skipped = source.events(self.format, &mut watch, &mut |event| {
                 has_events = true;
                 if self.operations.skips(&event) {
                     unwanted.count(&event.function, 1);
                     return Ok(());
                 }
                 sink(file, event)
-            });
-            let skipped = skipped.map_err(|fault| source.error(fault))?;
+            })?;
+            notes.append(&mut skipped.notes);
             if has_events {
                 skipped_lines += skipped.lines;
                 notes.extend(skipped.unfinished.map(|line| {

@@ -43,6 +43,8 @@ pub(in crate::history) struct Table {
     rows_before_header: usize,
     /// Whether the first rows show that the spaces around cells mean nothing.
     is_padded: bool,
+    /// If each row is an event, the position of its type.
+    pub(super) type_position: Option<usize>,
 }
 
 impl Table {
@@ -84,7 +86,12 @@ impl Table {
                 {
                     best = Some((
                         score,
-                        Table { dialect, rows_before_header: index, is_padded: false },
+                        Table {
+                            dialect,
+                            rows_before_header: index,
+                            is_padded: false,
+                            type_position: None,
+                        },
                     ));
                 }
             }
@@ -103,6 +110,38 @@ impl Table {
         let mut calls = rows[1..].iter().filter(|row| !is_marked(row));
         self.is_padded = rows[0].iter().skip(1).any(|name| name.starts_with(b" "))
             || calls.any(|row| header.shows_padding(row));
+        let all = || header.columns.iter().map(|index| &columns.all[*index]);
+        let named = |name| all().position(|column| column.path.eq_ignore_ascii_case(name));
+        let invocation = |row: &ByteRecord| {
+            row.iter().zip(all()).position(|(cell, column)| {
+                column.likely_role().is_none() && is_word(cell, "invoke")
+            })
+        };
+        if all().all(|column| column.likely_role() != Some(Role::Call)) {
+            let by_names = named("process").and(named("f")).and(named("type"));
+            self.type_position = by_names.or_else(|| rows[1..].iter().find_map(invocation));
+        }
+    }
+
+    /// Whether each row is an event, and not a whole call.
+    pub fn has_events(self) -> bool {
+        self.type_position.is_some()
+    }
+
+    /// Spreadsheets use semicolons where the comma is the decimal mark.
+    pub(super) fn with_decimal_point(self, time: &str) -> String {
+        if self.dialect.delimiter == b';' { time.replace(',', ".") } else { time.to_owned() }
+    }
+
+    /// Whether a row has the type of an event, or the time of a call.
+    fn is_call(self, row: &ByteRecord, header: &Header) -> bool {
+        let cell = |position: Option<usize>| {
+            position.and_then(|position| row.get(position)).unwrap_or_default()
+        };
+        cell(header.call).trim_ascii().first().is_some_and(u8::is_ascii_digit)
+            || ["invoke", "ok", "fail", "info"]
+                .iter()
+                .any(|kind| is_word(cell(self.type_position), kind))
     }
 
     /// Passes each record of a text to `sink`.
@@ -136,8 +175,9 @@ impl Table {
             return Err(faulty(row.line, WITH_PIPES));
         }
         let header = Header::of(&names, columns).map_err(|why| faulty(row.line, why))?;
-        if let Some((line, _)) =
-            title.iter().find(|(_, cells)| cells.len() == names.len() && header.is_call(cells))
+        if let Some((line, _)) = title
+            .iter()
+            .find(|(_, cells)| cells.len() == names.len() && self.is_call(cells, &header))
         {
             return Err(faulty(*line, "this call stands above the header: move the header up"));
         }
@@ -172,7 +212,7 @@ impl Table {
         }
         // Where calls begin like comments, a short row may be a call that is cut off.
         let may_be_call = columns.remarks.marked_call.is_some() && record.len() > 1;
-        if may_be_call || record.len() >= header.columns.len() && header.is_call(record) {
+        if may_be_call || record.len() >= header.columns.len() && self.is_call(record, header) {
             columns.remarks.marked_call.get_or_insert(line);
             return Ok(false);
         }
@@ -198,7 +238,7 @@ impl Table {
             let column = &columns.all[index];
             let text = str::from_utf8(bytes).map_err(|_| NOT_UTF_8)?;
             let mut text = if is_padded { unpadded(text) } else { text.trim_end_matches('\r') };
-            if text == "invoke" && column.path == "type" {
+            if text == "invoke" && column.path == "type" && !self.has_events() {
                 return Err(OF_EVENTS);
             }
             if SQL_NULLS.contains(&text) {
@@ -226,10 +266,7 @@ impl Table {
         }
         let is_time = [Role::Call, Role::Return, Role::Duration].map(|it| column.can_have(it));
         if is_time.contains(&true) && text != "null" {
-            // Spreadsheets use semicolons where the comma is the decimal mark.
-            let text =
-                if self.dialect.delimiter == b';' { text.replace(',', ".") } else { text.into() };
-            return Some(Form::String(text));
+            return Some(Form::String(self.with_decimal_point(text)));
         }
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte));
         let is_argument = [Role::Value, Role::From, Role::To].iter().any(|it| column.can_have(*it));
@@ -261,8 +298,15 @@ const NOT_UTF_8: &str = "the row is not UTF-8: save the file as CSV in UTF-8";
 const WITH_PIPES: &str = "the cells are separated by pipes (`|`): save the table with commas, \
     semicolons or tabs, and without borders";
 
-const OF_EVENTS: &str = "this table has one row for each event, but CSV needs one row for each \
-    call: join the rows of each call, or write the events as JSON Lines";
+pub(super) const OF_EVENTS: &str = "this table has one row for each event, but is read as one of \
+    calls: name its columns `process`, `type`, `f`, `key`, `value` and `time`, and use neither \
+    `--fields` nor other files with calls";
+
+/// Whether a cell has a word, which may be written as a keyword.
+fn is_word(cell: &[u8], word: &str) -> bool {
+    let cell = cell.trim_ascii();
+    cell.strip_prefix(b":").unwrap_or(cell).eq_ignore_ascii_case(word.as_bytes())
+}
 
 fn names(header: &ByteRecord) -> impl Iterator<Item = String> {
     header.iter().map(|name| unpadded(&String::from_utf8_lossy(name)).to_owned())
@@ -294,11 +338,6 @@ impl Header {
             call: position(Role::Call),
             columns: indices,
         })
-    }
-
-    fn is_call(&self, row: &ByteRecord) -> bool {
-        let time = self.call.and_then(|position| row.get(position));
-        time.is_some_and(|time| time.trim_ascii().first().is_some_and(u8::is_ascii_digit))
     }
 
     /// Whether a row has spaces that can't be data.

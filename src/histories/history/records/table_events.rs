@@ -1,0 +1,107 @@
+//! Tables with one row for each event, whose columns are the fields of JSON Lines.
+
+use std::io::BufRead;
+
+use clojure_reader::edn::Edn;
+use seedbed_support::markup::shortened;
+
+use super::columns::{Cell, Columns, Row};
+use super::decimals::Decimals;
+use super::fields::Fields;
+use super::roles::Role;
+use super::table::Table;
+use crate::history::edn::{Form, emit_str};
+use crate::history::event::Event;
+use crate::history::field_names;
+use crate::history::fractions::{self, Precision};
+use crate::history::json_lines::{AsEdn, Line, Type, as_json, emit_parsed};
+use crate::history::other_fields::{OtherField, Undefined};
+use crate::history::text::{Fault, faulty};
+use crate::history::watch::Watch;
+
+/// Passes the event of each row to `sink`. Returns notes and warnings for the user.
+pub(in crate::history) fn events_of_table(
+    table: Table,
+    text: &mut dyn BufRead,
+    watch: &mut Watch,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<Vec<String>, Fault> {
+    let fields = Fields::default();
+    let mut columns = Columns::new(&fields);
+    // Arguments and results share a column, so a program that adds `.0` adds it to both.
+    columns.decimals = Decimals::new(watch.operations.values, true);
+    table.rows(text, &mut columns, &mut |columns, row| {
+        let (fields, other) =
+            fields_of(row, table, columns).map_err(|why| faulty(row.line, why))?;
+        emit_parsed(row.line, fields, other, watch, sink)
+    })?;
+    Ok(columns.remarks.notes().chain(columns.decimals.warnings()).collect())
+}
+
+fn fields_of<'a>(
+    row: &Row,
+    table: Table,
+    columns: &'a Columns<'_>,
+) -> Result<(Line<AsEdn>, Undefined<'a>), String> {
+    let (mut line, mut other) = (Line::default(), Undefined::default());
+    for Cell { column, value } in
+        row.cells.iter().filter(|cell| !row.empty_columns.contains(&cell.column))
+    {
+        let path = &columns.all[*column].path;
+        let copy = || Some(AsEdn(value.clone()));
+        let word = || value.name().trim_start_matches(':').to_lowercase();
+        let wrong = |what: &str| {
+            format!("`{path}` is {}, which is not {what}", shortened(&emit_str(value), 60))
+        };
+        match path.to_ascii_lowercase().as_str() {
+            // The columns of a single table are numbered by their positions.
+            _ if table.type_position == Some(*column) => {
+                line.r#type = Some(kind(&word()).ok_or_else(|| wrong("invoke, ok, fail or info"))?);
+            }
+            _ if row.has(Role::Process, *column) => line.process = copy(),
+            _ if row.has(Role::Function, *column) => line.f = Some(word()),
+            _ if row.has(Role::Key, *column) => line.key = copy(),
+            _ if row.has(Role::Value, *column) => line.value = copy(),
+            "time" => line.time = Some(AsEdn(time(value, table))),
+            "index" => line.index = copy(),
+            "node" => line.node = copy(),
+            "session" => line.session = Some(word().parse().map_err(|_| wrong("a number"))?),
+            "sync" => {
+                let label = serde_json::from_str(&as_json(value).to_string());
+                line.sync = label.map_err(|_| wrong("an object with kind, object and grant"))?;
+            }
+            "final" | "final_" => line.is_final = field_names::truth(value).map(Form::Boolean),
+            _ => {
+                other.names.push(path.into());
+                if field_names::may_matter(path) {
+                    other.fields.push(OtherField { name: path.clone(), value: value.clone() });
+                }
+            }
+        }
+    }
+    other.is_value_absent = line.value.is_none();
+    Ok((line, other))
+}
+
+fn kind(name: &str) -> Option<Type> {
+    match name {
+        "invoke" => Some(Type::Invoke),
+        "ok" => Some(Type::Ok),
+        "fail" => Some(Type::Fail),
+        "info" => Some(Type::Info),
+        _ => None,
+    }
+}
+
+/// A time with an exponent or a decimal comma as a number, and any other as it is.
+fn time(cell: &Form, table: Table) -> Form {
+    let Form::String(text) = cell else { return cell.clone() };
+    let text = table.with_decimal_point(text);
+    if fractions::in_parts(&text, 1).is_none() || fractions::precision(&text) == Precision::Lost {
+        cell.clone()
+    } else if text.contains('.') {
+        Form::Other(Edn::symbol(text))
+    } else {
+        serde_json::from_str(&text).map_or_else(|_| cell.clone(), |AsEdn(number)| number)
+    }
+}

@@ -1,0 +1,55 @@
+//! Tables with one row for each event.
+
+use crate::common::Recording;
+
+/// A stale read.
+const EVENTS: &str = "time,process,type,f,key,value
+1,0,invoke,put,x,a
+2,0,ok,put,x,a
+3,0,invoke,put,x,b
+4,0,ok,put,x,b
+5,1,invoke,get,x,
+6,1,ok,get,x,a
+";
+
+#[test]
+fn a_table_of_events_is_read_like_json_lines() {
+    for text in [
+        EVENTS.to_owned(),
+        EVENTS.replace(',', "\t"),
+        EVENTS.replace(',', ", "),
+        EVENTS.replace("process,type,f", "Client,Event,Op"),
+        EVENTS.replace(",0,", ",writer,"),
+        EVENTS.replace("invoke", ":invoke").replace("put", ":put"),
+        EVENTS.replace("5,", "4.5E+00,").replace("6,", "6E+00,"),
+        EVENTS.replace("5,", "# a comment\n4,nemesis,info,kill,,\n5,"),
+    ] {
+        for name in ["history", "events.csv"] {
+            let history = |text: &str| Recording::of_files(&[(name, text)]);
+            history(&text).assert_says("kv", &["3 calls", ": violated", "!Warning"]);
+            history(&format!("{}b\n", text.strip_suffix("a\n").unwrap()))
+                .assert_says("kv", &[": holds"]);
+        }
+    }
+    for end in ["4,0,info", "4,0,fail"] {
+        Recording::of(&EVENTS.replace("4,0,ok", end)).assert_says("kv", &[": holds"]);
+    }
+}
+
+#[test]
+fn tables_of_events_are_merged_by_time() {
+    let (writes, reads) = EVENTS.split_at(EVENTS.find('5').unwrap());
+    let header = EVENTS.lines().next().unwrap();
+    let reads = format!("{header}\n{reads}");
+    Recording::of_files(&[("a.csv", header), ("b.csv", &reads), ("c.csv", writes)])
+        .assert_says("kv", &[": violated", "merged by timestamp"]);
+}
+
+#[test]
+fn a_broken_table_of_events_is_refused_with_its_cause() {
+    Recording::of(&EVENTS.replace("4,0,ok", "4,0,done"))
+        .assert_says("kv", &["refused: history:5", "not invoke, ok, fail or info"]);
+    Recording::of(&format!("{EVENTS}7,2,invoke,put,x,\n"))
+        .assert_says("kv", &["refused: history:8", "no `value`"]);
+    Recording::of(EVENTS).fields("f=f").assert_says("kv", &["refused", "one row for each event"]);
+}
