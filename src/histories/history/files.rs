@@ -36,6 +36,7 @@ use super::records::proposals::{Advice, AdviceLog};
 use super::records::{self, Fields, Table};
 use super::text::{Fault, faulty, is_comment, skip_to_line_end, unreadable};
 use super::watch::Watch;
+use super::wrapper::Wrapper;
 use super::{jepsen_edn, jepsen_log, json_lines};
 
 #[doc(hidden)]
@@ -146,6 +147,9 @@ pub struct Source {
 enum Layout {
     Plain,
     TableOfEvents(Table),
+    Wrapped(Wrapper),
+    /// A wrapper without a usable list. It may still be a history of transactions from dbcop.
+    Refused(Fault),
 }
 
 /// The greatest size of a text in UTF-16, which is converted as a whole.
@@ -165,6 +169,17 @@ impl Source {
     /// The text of the file in UTF-8, from the beginning.
     pub fn text(&self) -> Result<Box<dyn BufRead + '_>, ImportError> {
         self.decoded().map_err(|error| self.error(unreadable(0, &error)))
+    }
+
+    /// The part of the text that has the events or the records.
+    fn calls(&self) -> Result<Box<dyn BufRead + '_>, ImportError> {
+        match &self.layout {
+            Layout::Wrapped(wrapper) => {
+                wrapper.contents(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
+            }
+            Layout::Refused(fault) => Err(self.error(fault.clone())),
+            Layout::Plain | Layout::TableOfEvents(_) => self.text(),
+        }
     }
 
     fn decoded(&self) -> io::Result<Box<dyn BufRead + '_>> {
@@ -251,6 +266,12 @@ impl Source {
     }
 
     fn find_layout(&self, format: Option<Format>, fields: &Fields) -> Result<Layout, ImportError> {
+        if format.map_or_else(|| self.format(), Ok)? == Format::JsonLines {
+            return Ok(match Wrapper::find(&mut self.text()?, fields) {
+                Ok(wrapper) => wrapper.map_or(Layout::Plain, Layout::Wrapped),
+                Err(fault) => Layout::Refused(fault),
+            });
+        }
         let table = self.table(format, fields)?.filter(|table| table.has_events());
         Ok(table.map_or(Layout::Plain, Layout::TableOfEvents))
     }
@@ -271,7 +292,7 @@ impl Source {
             notes.map(|notes| Skipped { notes, ..Skipped::default() })
         } else {
             let format = format.map_or_else(|| self.format(), Ok)?;
-            events(&mut self.text()?, (format, watch), sink)
+            events(&mut self.calls()?, (format, watch), sink)
         };
         skipped.map_err(|fault| self.error(fault))
     }
@@ -389,7 +410,9 @@ impl Files {
         let mut first = format.map_or_else(|| source.format(), Ok)?;
         let has_records = match first {
             _ if source.is_table_of_events() => false,
-            Format::JsonLines => records::begins_with_record(&mut source.text()?),
+            Format::JsonLines => {
+                source.calls().is_ok_and(|mut text| records::begins_with_record(&mut text))
+            }
             _ => {
                 let are_tables = sources.iter().all(Source::is_named_as_table);
                 source.table_if(format, &Fields::default(), are_tables)?.is_some()

@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use std::io::BufRead;
 
 use clojure_reader::edn::Edn;
+use seedbed_support::markup::shortened;
 
 use super::edn::{self, DEEPEST, Form, Plain, Scanner, Step, emit_str, read_one};
 use super::event::{Event, Kind, Labels, Process};
@@ -118,6 +119,11 @@ fn emit(
     sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
     let [who, what, f, value, index, time, key, session, at, label, is_final] = fields.known;
+    if let (None, None, None, [_, ..]) = (&who, &what, &f, &fields.other_names[..]) {
+        let names = shortened(&fields.other_names.join(" :"), 200).to_string();
+        let advice = "if this map wraps the history, save only the list of its events";
+        return Err(faulty(line, format!("the event has no :process, but :{names}; {advice}")));
+    }
     let missing = |name| faulty(line, format!("the event has no :{name}"));
     let fault = |reason| faulty(line, reason);
     let process = who.filter(|who| *who != Form::Nil).map(|who| watch.processes.of_field(&who));

@@ -1,7 +1,8 @@
 //! JSON Lines, seedbed's own history format: one object per event, with the fields of Jepsen's
 //! events.
 //!
-//! An object may span several lines, and the objects may be enclosed in an array.
+//! An object may span several lines, and the objects may be enclosed in an array. That array may
+//! be a field of one outer object, at any depth, if no other array there looks like one of calls.
 //! `docs/histories.md` describes the fields.
 //!
 //! # Variations

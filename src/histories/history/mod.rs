@@ -30,6 +30,7 @@ pub mod jepsen_log;
 pub mod json_lines;
 #[doc(hidden)]
 pub mod json_objects;
+mod json_outline;
 pub mod label;
 mod locks;
 mod log;
@@ -49,6 +50,7 @@ pub mod times;
 mod unread_fields;
 mod vocabulary;
 mod watch;
+mod wrapper;
 
 use seedbed_support::sorting::SortByInteger;
 use std::collections::{BTreeMap, BTreeSet};

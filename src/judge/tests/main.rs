@@ -54,3 +54,4 @@ mod transactions;
 mod version_orders;
 mod waivers;
 mod workload;
+mod wrappers;

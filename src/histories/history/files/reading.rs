@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use seedbed_support::plural::counted_as;
 
-use super::{Files, ImportError, Sink, Source};
+use super::{Files, ImportError, Layout, Sink, Source};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::jepsen_log::Skipped;
 use crate::history::operations::SkippedEvents;
@@ -65,12 +65,18 @@ impl Files {
         *self.names() = watch.processes.into_names(&callers, &invokers);
     }
 
-    /// Notes on the files of the folders that are not read.
+    /// Notes on the files of the folders, and the fields of wrappers, that are not read.
     pub fn notes_on_unread(&self) -> impl Iterator<Item = String> {
         let of_runs = self.of_runs.iter().map(|history| {
             format!("The folder is a run of Jepsen, so only {} is read.", history.display())
         });
-        of_runs.chain(self.note_on_hidden())
+        let mut of_wrappers = BTreeSet::new();
+        for source in &self.sources {
+            if let Layout::Wrapped(wrapper) = &source.layout {
+                of_wrappers.insert(wrapper.note());
+            }
+        }
+        of_runs.chain(self.note_on_hidden()).chain(of_wrappers)
     }
 
     /// The warning that hidden files are ignored, if there are any.
@@ -119,9 +125,11 @@ impl Files {
     /// first of them decides whether that is worth it.
     pub(in crate::history) fn may_have_pairs(&self) -> bool {
         let Some(fields) = &self.fields else { return true };
-        self.sources.iter().any(|source| match (source.text(), source.table(self.format, fields)) {
-            (Ok(mut text), Ok(table)) => records::begin_with_list(&mut text, table, fields),
-            _ => false,
+        self.sources.iter().any(|source| {
+            match (source.calls(), source.table(self.format, fields)) {
+                (Ok(mut text), Ok(table)) => records::begin_with_list(&mut text, table, fields),
+                _ => false,
+            }
         })
     }
 
@@ -134,7 +142,7 @@ impl Files {
             let mut records = Records::new(fields, &self.operations, interpretation, &self.advice);
             for (file, source) in self.sources.iter().enumerate() {
                 let table = source.table(self.format, fields)?;
-                records.read(&mut source.text()?, table, file).map_err(|it| source.error(it))?;
+                records.read(&mut source.calls()?, table, file).map_err(|it| source.error(it))?;
             }
             Ok(records)
         };

@@ -7,7 +7,7 @@ use std::io::BufRead;
 use serde::Deserializer;
 use serde::de::{MapAccess, Visitor};
 
-use super::columns::{Cell, Columns, Row, RowSink};
+use super::columns::{Cell, Column, Columns, Row, RowSink};
 use super::fields::Fields;
 use super::roles::Role;
 use crate::history::edn::Form;
@@ -54,6 +54,31 @@ pub(in crate::history) fn begins_with_record(text: &mut dyn BufRead) -> bool {
         Err(faulty(row.line, "the first is enough"))
     });
     is_record
+}
+
+/// Whether an object with fields of these paths names its function, or is an event that needs none.
+pub(in crate::history) fn has_function(paths: &[String], fields: &Fields) -> bool {
+    let has = |name: &&str| paths.iter().any(|path| path == name);
+    ["type", "value"].iter().all(has)
+        || columns_of(paths, fields).iter().any(|column| column.can_have(Role::Function))
+}
+
+/// Whether fields with these names suggest an event or a record.
+pub(in crate::history) fn suggest_call(names: &[String], fields: &Fields) -> bool {
+    let columns = columns_of(names, fields);
+    let suggests = |role| columns.iter().any(|column| column.likely_role() == Some(role));
+    let is_named = columns.iter().any(|column| column.has_named_part);
+    let roles = [Role::Process, Role::Function, Role::Key, Role::Value, Role::Result];
+    let is_timed = suggests(Role::Call) && roles.into_iter().any(suggests);
+    is_named || is_timed || has_function(names, fields)
+}
+
+fn columns_of(names: &[String], fields: &Fields) -> Vec<Column> {
+    let mut columns = Columns::new(fields);
+    for name in names {
+        columns.find(None, name);
+    }
+    columns.all
 }
 
 /// Whether an object with the `type` of a response is a record: a client's call with its start.

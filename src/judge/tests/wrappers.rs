@@ -1,0 +1,50 @@
+//! Histories that are a list within an object.
+
+use crate::common::{Recording, edn, json};
+
+/// A stale read, on three lines.
+const RECORDS: &str = r#"{"client":0,"op":"write","value":"a]\"}","start":1,"end":2},
+    {"client":0,"op":"write","value":"b","start":3,"end":4},
+    {"client":1,"op":"read","result":"a]\"}","start":5,"end":6}"#;
+
+/// A history in which `'` stands for `"`, and `@` for a list of calls.
+fn wrapped(wrapper: &str, calls: &str) -> Recording {
+    Recording::of(&wrapper.replace('\'', "\"").replace('@', &format!("[{calls}]")))
+}
+
+#[test]
+fn the_list_of_calls_is_found_in_its_wrapper() {
+    let events = json("0 write 1; 1 read -> 2").trim_end().replace('\n', ",\n");
+    for (wrapper, note) in [
+        ("{\n'operations': @\n}", "the list `operations`."),
+        ("// run 7\n{'run':{'seed':7,'history':@}}", "ignored: `run.seed`."),
+        ("{'nodes':[{'id':1}],'start':0,\n'ops':@,'keys':['x']}", "`nodes`, `start`, `keys`"),
+    ] {
+        wrapped(wrapper, RECORDS).assert_says("register", &[": violated", "(line 4)", note]);
+        wrapped(wrapper, &events).assert_says("register", &[": violated", "lines 4 to 5", note]);
+    }
+    wrapped("{'ops':@}", &RECORDS.replace("start", "a").replace("op", "b"))
+        .fields("call=a,f=b")
+        .assert_says("register", &[": violated"]);
+}
+
+#[test]
+fn a_wrapper_is_named_if_calls_could_be_lost() {
+    for (wrapper, cause) in [
+        ("{'ops':@,'pending':@}", "`pending`, but several"),
+        ("{'ops':@,'more':[@]}", "`more`, but several"),
+        ("{'ops':[{'id':0,'calls':@}]}", "not recognised as calls"),
+        ("{'ops':@}\n{'ops':@}", "more follows"),
+        ("{'ops':@", "cut off"),
+    ] {
+        wrapped(wrapper, RECORDS).assert_says("register", &["refused", "wraps `ops`", cause]);
+    }
+    wrapped("{:history @}", &edn("0 write 1"))
+        .assert_says("register", &["refused", ":history", "wraps"]);
+}
+
+#[test]
+fn a_call_with_a_list_of_objects_is_no_wrapper() {
+    wrapped("{'op':'write','start':1,'end':2,'value':@}", RECORDS)
+        .assert_says("register", &["1 call,"]);
+}
