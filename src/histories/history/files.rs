@@ -155,6 +155,12 @@ enum Layout {
 /// The greatest size of a text in UTF-16, which is converted as a whole.
 const LARGEST: u64 = 1 << 31;
 
+/// About how many times a history is larger than its file in gzip.
+const GZIP_RATIO: u64 = 10;
+
+/// The first bytes of a file in gzip.
+const GZIP: [u8; 2] = [0x1f, 0x8b];
+
 impl Source {
     /// A file; `-` is the standard input.
     fn open(path: &Path) -> io::Result<Source> {
@@ -182,12 +188,23 @@ impl Source {
         }
     }
 
+    fn estimated_bytes(&self) -> io::Result<u64> {
+        let (bytes, is_compressed) = match &self.kept {
+            Some(bytes) => (bytes.len() as u64, bytes.starts_with(&GZIP)),
+            None => {
+                let mut file = BufReader::new(File::open(&self.path)?);
+                (file.get_ref().metadata()?.len(), file.fill_buf()?.starts_with(&GZIP))
+            }
+        };
+        Ok(if is_compressed { bytes.saturating_mul(GZIP_RATIO) } else { bytes })
+    }
+
     fn decoded(&self) -> io::Result<Box<dyn BufRead + '_>> {
         let mut text: Box<dyn BufRead> = match &self.kept {
             Some(bytes) => Box::new(&**bytes),
             None => Box::new(BufReader::with_capacity(1 << 18, File::open(&self.path)?)),
         };
-        if text.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+        if text.fill_buf()?.starts_with(&GZIP) {
             text = Box::new(BufReader::with_capacity(1 << 18, MultiGzDecoder::new(text)));
         }
         let unit = match text.fill_buf()? {
@@ -471,6 +488,11 @@ impl Files {
     /// Why the processes that were read are not the real clients, if that is so.
     pub fn invented_clients(&self) -> Option<&InventedClients> {
         self.invented.get()
+    }
+
+    /// The size of all texts. That of a compressed file is an estimate.
+    pub fn estimated_bytes(&self) -> u64 {
+        self.sources.iter().map(|source| source.estimated_bytes().unwrap_or(0)).sum()
     }
 
     /// The advice on `--fields` in the notes or the error of the last reading.

@@ -27,6 +27,8 @@ pub use initial::{Initial, initial_values};
 #[doc(hidden)]
 pub use invariants::own_verdicts;
 pub use objects::{default_model, object_names};
+#[doc(hidden)]
+pub use request::Unjudged;
 pub use request::{BUDGET, JudgeError, Options, Request, UNLIMITED, format_named};
 pub use selection::object_models;
 
@@ -66,12 +68,19 @@ impl Request {
         self,
         object: &str,
     ) -> Result<(Judgement, Vec<Coverage>), JudgeError> {
+        self.try_to_judge(object).map_err(|unjudged| unjudged.error)
+    }
+
+    /// Like [`Request::judge_with_coverage`], and tells a limit from invalid input.
+    #[doc(hidden)]
+    pub fn try_to_judge(self, object: &str) -> Result<(Judgement, Vec<Coverage>), Unjudged> {
         let (judge, number) = objects::named(object)?;
         watch::watched(self, object, move |task| judge(task, number))
     }
 
     /// Checks the history against a user-defined object. `docs/objects.md` has an example.
     pub fn judge_as<O: Import>(self, name: &str, object: O) -> Result<Judgement, JudgeError> {
-        watch::watched(self, name, move |task| task.judge(&object)).map(|(judgement, _)| judgement)
+        let judged = watch::watched(self, name, move |task| task.judge(&object));
+        judged.map(|(judgement, _)| judgement).map_err(|unjudged| unjudged.error)
     }
 }

@@ -53,6 +53,9 @@ pub struct Request {
     pub rename: Vec<(String, String)>,
     /// The operations whose events are left out, after the renaming.
     pub skip: Vec<String>,
+    /// The time that is added to a timeout for each whole megabyte of the history. A file in gzip
+    /// counts ten times. Unless this is zero, the time begins when all files are open.
+    pub time_per_megabyte: Duration,
 }
 
 impl Request {
@@ -71,6 +74,7 @@ impl Request {
             transactions: transactions::Options::default(),
             rename: Vec::new(),
             skip: Vec::new(),
+            time_per_megabyte: Duration::ZERO,
         }
     }
 
@@ -142,7 +146,11 @@ pub enum JudgeError {
     #[error("there is no model `{0}`; {1}")]
     UnknownModel(String, String),
     /// The timeout expired while the file was being read.
-    #[error("{}: the time ran out after {seconds} s, while reading the file", file.display())]
+    #[error(
+        "{}: the time ran out after {seconds} s, while reading the file: raise `--timeout`, or use \
+         0 for no limit",
+        file.display()
+    )]
     OutOfTime {
         /// The history file.
         file: PathBuf,
@@ -155,6 +163,22 @@ pub enum JudgeError {
     /// No format has this name. The second string is a hint.
     #[error("there is no format `{0}`; {1}")]
     UnknownFormat(String, String),
+}
+
+/// Why a request has no judgement.
+#[derive(Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct Unjudged {
+    pub error: JudgeError,
+    /// Whether the time or the memory ran out. Otherwise the request or the input is invalid.
+    pub has_reached_limit: bool,
+}
+
+impl From<JudgeError> for Unjudged {
+    fn from(error: JudgeError) -> Self {
+        Unjudged { error, has_reached_limit: false }
+    }
 }
 
 /// Finds a format by its name.

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use seedbed_support::limit;
 use seedbed_support::memory_limit::{self, MemoryLimit, NO_MEMORY};
 
-use super::request::{JudgeError, Request, UNLIMITED};
+use super::request::{JudgeError, Request, UNLIMITED, Unjudged};
 use super::results::profile;
 use super::task::Task;
 use crate::coverage::Coverage;
@@ -50,25 +50,27 @@ pub(super) fn watched(
     request: Request,
     name: &str,
     judge: impl FnOnce(&Task<'_>) -> Judged + Send + 'static,
-) -> Result<(Judgement, Vec<Coverage>), JudgeError> {
+) -> Result<(Judgement, Vec<Coverage>), Unjudged> {
     let mut watcher = Watcher {
         request: &request,
         memory_limit: MemoryLimit::new(request.bytes_max),
+        time: request.options.time,
         full: None,
     };
     if request.files.iter().any(|file| file == Path::new("-")) {
         // The time begins when the history is complete. An error comes again when it is read.
         if watcher.run(None, || drop(standard_input())).is_none() {
-            return Err(unread(&request, watcher.full.as_deref()));
+            return Err(watcher.unread());
         }
     }
-    let until = request.options.time.map(|time| Instant::now() + time);
+    let opened = watcher.extend_time()?;
+    let until = watcher.time.map(|time| Instant::now() + time);
     let known = Arc::new(Mutex::new(None));
     let (own, name, shared) = (request.clone(), name.to_owned(), Arc::clone(&known));
     let coverage = Arc::new(Mutex::new(Vec::new()));
     let counted = Arc::clone(&coverage);
     let finished = watcher.run(until, move || {
-        let files = Files::open(&own.files, own.options.reading.format, own.fields.clone())?;
+        let files = opened.map_or_else(|| open(&own), Ok)?;
         let files = files.with(Operations {
             renamed: own.rename.clone(),
             skipped: own.skip.clone(),
@@ -84,11 +86,15 @@ pub(super) fn watched(
         Some(judged) => judged?,
         None => {
             let known = known.lock().expect("nobody panics with the lock").take();
-            watcher.abandoned(known.ok_or_else(|| unread(&request, watcher.full.as_deref()))?)
+            watcher.abandoned(known.ok_or_else(|| watcher.unread())?)
         }
     };
     let coverage = coverage.lock().expect("nobody panics with the lock").clone();
     Ok((watcher.advised(judgement, until), coverage))
+}
+
+fn open(request: &Request) -> Result<Files, JudgeError> {
+    Ok(Files::open(&request.files, request.options.reading.format, request.fields.clone())?)
 }
 
 /// A search that has used up only the steps of its turn, and not the whole budget, lacked the time
@@ -116,11 +122,42 @@ fn blame_time(judgement: &mut Judgement, budget: u64) {
 struct Watcher<'a> {
     request: &'a Request,
     memory_limit: Arc<MemoryLimit>,
+    /// The timeout, with what the size of the history adds to it.
+    time: Option<Duration>,
     /// Why no more memory may be used, once that is so.
     full: Option<String>,
 }
 
 impl Watcher<'_> {
+    /// Adds the time for the size of the history, if the request asks for that. It then returns the
+    /// files, because a pipe can be opened only once.
+    fn extend_time(&mut self) -> Result<Option<Files>, Unjudged> {
+        let per_megabyte = self.request.time_per_megabyte;
+        let Some(time) = self.time.filter(|_| !per_megabyte.is_zero()) else { return Ok(None) };
+        let request = self.request.clone();
+        let files = self.run(None, move || open(&request)).ok_or_else(|| self.unread())??;
+        let megabytes = u32::try_from(files.estimated_bytes() / 1_000_000).unwrap_or(u32::MAX);
+        self.time = Some(time.saturating_add(per_megabyte.saturating_mul(megabytes)));
+        Ok(Some(files))
+    }
+
+    /// Describes the limit that was reached while the history was read.
+    fn unread(&self) -> Unjudged {
+        let file = self.request.files[0].clone();
+        let error = match &self.full {
+            None => {
+                JudgeError::OutOfTime { file, seconds: self.time.unwrap_or_default().as_secs() }
+            }
+            Some(why) => {
+                let reason = format!(
+                    "the memory ran out while the file was being read: {why}; {MORE_MEMORY}"
+                );
+                ImportError { file, line: 0, reason }.into()
+            }
+        };
+        Unjudged { error, has_reached_limit: true }
+    }
+
     /// Does some work in another thread. Returns `None` if a limit was reached first.
     fn run<T: Send + 'static>(
         &mut self,
@@ -136,7 +173,7 @@ impl Watcher<'_> {
         };
         let thread = seedbed_support::stack::builder().spawn(supervised);
         let thread = thread.expect("a thread starts");
-        let grace = self.request.options.time.map_or(10 * GRACE, |time| GRACE.max(time / 30));
+        let grace = self.time.map_or(10 * GRACE, |time| GRACE.max(time / 30));
         let mut end = None;
         let mut bytes_left: u64 = 0;
         for look in 1_u64.. {
@@ -263,12 +300,3 @@ fn why_not_applicable(request: &Request, judgement: &Judgement) -> Vec<String> {
 }
 
 const MORE_MEMORY: &str = "raise `--memory`, as far as `ulimit -v` allows";
-
-/// A limit is reached while the history is read.
-fn unread(request: &Request, full: Option<&str>) -> JudgeError {
-    let (file, seconds) =
-        (request.files[0].clone(), request.options.time.map_or(0, |it| it.as_secs()));
-    let Some(why) = full else { return JudgeError::OutOfTime { file, seconds } };
-    let reason = format!("the memory ran out while the file was being read: {why}; {MORE_MEMORY}");
-    ImportError { file, line: 0, reason }.into()
-}

@@ -48,6 +48,7 @@ mod staleness;
 mod statuses;
 mod stream;
 mod tables;
+mod timeouts;
 mod told;
 mod transaction_reports;
 mod transactions;

@@ -18,6 +18,10 @@ use crate::process::check_resources;
 use super::args::Judge;
 use super::{Status, UsageError, long_values, print};
 
+/// The default timeout in seconds, and what each megabyte of the history adds to it.
+const TIMEOUT: u32 = 10;
+const TIME_PER_MEGABYTE: Duration = Duration::from_secs(1);
+
 /// Judges a history against the chosen models, and writes the requested files.
 pub fn judge(options: &Judge) -> Status {
     let Judge { svg, html, edn, keys, nil_reads, untimed, budget, memory, .. } = options.clone();
@@ -26,7 +30,7 @@ pub fn judge(options: &Judge) -> Status {
         models.push(default_model(&options.object));
     }
     let format = options.format.as_deref().map(format_named).transpose()?;
-    let time = u64::from(options.timeout);
+    let time = u64::from(options.timeout.unwrap_or(TIMEOUT));
     let mut request = Request::new(&options.files, &models);
     request.options = Options {
         reading: Reading { format, keys, nil_reads, initial: None },
@@ -36,6 +40,9 @@ pub fn judge(options: &Judge) -> Status {
         assumptions: Assumptions { untimed, guards: options.guard.iter().cloned().collect() },
         outputs: Outputs { svg, html, edn },
     };
+    if options.timeout.is_none() {
+        request.time_per_megabyte = TIME_PER_MEGABYTE;
+    }
     request.fields.clone_from(&options.fields);
     request.memory =
         Some(Arc::new(move || check_resources(memory, 0).map_err(|it| it.to_string())));
@@ -44,10 +51,17 @@ pub fn judge(options: &Judge) -> Status {
     request.transactions = transaction_options(options)?;
     request.rename.clone_from(&options.rename);
     request.skip.clone_from(&options.skip);
-    let (judgement, coverage) = request
-        .clone()
-        .judge_with_coverage(&options.object)
-        .map_err(|error| UsageError(long_values::in_text(&UsageError::from(error).0)))?;
+    let (judgement, coverage) = match request.clone().try_to_judge(&options.object) {
+        Ok(judged) => judged,
+        Err(unjudged) if unjudged.has_reached_limit => {
+            warn!("seedbed: {}", unjudged.error);
+            if options.json {
+                verbatim!("{}", json!({ "models": [], "notes": [unjudged.error.to_string()] }));
+            }
+            return Ok(3);
+        }
+        Err(unjudged) => return Err(UsageError(long_values::in_text(&unjudged.error.to_string()))),
+    };
     let status = request.exit_status(&judgement);
     if options.json {
         let mut report = json!(judgement);

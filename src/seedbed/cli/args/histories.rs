@@ -124,9 +124,9 @@ pub struct Judge {
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub memory: Option<u64>,
     /// Stops after this many seconds, and prints the verdicts that are known by then; 0 for no
-    /// limit
-    #[arg(long, value_name = "SECONDS", default_value = "10")]
-    pub timeout: u32,
+    /// limit [default: 10, and 1 more for each megabyte of the history]
+    #[arg(long, value_name = "SECONDS")]
+    pub timeout: Option<u32>,
     /// Prints the result for every model, not only for the strongest that hold and the weakest that
     /// are violated; and long values in full
     #[arg(long)]
