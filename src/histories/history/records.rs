@@ -338,7 +338,6 @@ impl<'a> Records<'a> {
     /// The events of all records in their order, each with its file.
     pub fn into_events(self) -> (Clients, impl Iterator<Item = (usize, Event)> + use<>) {
         let Records { columns, mut calls } = self;
-        let order = order::by_time(&calls.all);
         let mut names = order::number_clients(&mut calls.all, &calls.client_indices);
         let is_process = |column: &&columns::Column| column.suggestion == Some(Role::Process);
         let candidate = columns.all.iter().find(is_process);
@@ -352,11 +351,12 @@ impl<'a> Records<'a> {
             };
             format!("the records do not say which client made each call: use {advice}")
         });
-        let are_renumbered = order::overlap(&calls.all, &order);
+        order::sort(&mut calls.all);
+        let are_renumbered = order::overlap(&calls.all);
         // Two calls that meet at one time are only ordered if they are of the same real client.
         if are_renumbered || reason.is_some() {
             names = Names::default();
-            order::renumber(&mut calls.all, &order);
+            order::renumber(&mut calls.all);
             let overlap = "calls of one client overlap, so the history has no sessions";
             reason.get_or_insert_with(|| overlap.to_owned());
         }
@@ -364,7 +364,7 @@ impl<'a> Records<'a> {
         let invented =
             reason.map(|reason| InventedClients { reason, have_arguments, may_be_joined: true });
         let clients = Clients { names, are_renumbered, invented };
-        (clients, order::events(calls.all, &order, calls.functions))
+        (clients, order::Events::of(calls.all, calls.functions))
     }
 }
 

@@ -187,13 +187,18 @@ pub(super) fn result<'a, 'b>(
         _ => Vec::new(),
     };
     let seconds = started.elapsed().as_secs_f64();
-    let order = matches!(verdict, Verdict::Holds(_)).then(|| merged(model, &orders)).flatten();
+    let order = matches!(verdict, Verdict::Holds(_)).then(|| merged(model, orders)).flatten();
     (ModelResult { model, verdict, core, seconds }, about, order)
 }
 
 /// One order of the calls of all keys. Only linearizability is local, so only its orders merge:
 /// each call takes effect when it and all before it on its key are invoked.
-fn merged(model: &'static str, orders: &[(&dyn Subject, Vec<usize>)]) -> Option<Order> {
+fn merged(model: &'static str, mut orders: Vec<(&dyn Subject, Vec<usize>)>) -> Option<Order> {
+    if orders.len() == 1 {
+        let (subject, calls) = orders.pop().filter(|(_, order)| !order.is_empty())?;
+        let lines = calls.iter().map(|call| subject.call(*call).line).collect();
+        return Some(Order { model, calls, lines });
+    }
     let (mut invocations, mut points) = (Vec::new(), Vec::new());
     for (subject, order) in orders {
         invocations.extend((0..subject.size()).map(|call| subject.span(call).invoked));
@@ -203,16 +208,14 @@ fn merged(model: &'static str, orders: &[(&dyn Subject, Vec<usize>)]) -> Option<
             (moment, call.invoked, call.line)
         }));
     }
-    if points.is_empty() || orders.len() > 1 && model != "linearizable" {
+    if points.is_empty() || model != "linearizable" {
         return None;
     }
     points.sort_by_integer(|point| point.0);
     invocations.sort();
     let number = |invoked| invocations.partition_point(|other| *other < invoked);
-    let (calls, lines) = match orders {
-        [(_, order)] => (order.clone(), points.iter().map(|it| it.2).collect()),
-        _ => points.into_iter().map(|(_, invoked, line)| (number(invoked), line)).unzip(),
-    };
+    let (calls, lines) =
+        points.into_iter().map(|(_, invoked, line)| (number(invoked), line)).unzip();
     Some(Order { model, calls, lines })
 }
 

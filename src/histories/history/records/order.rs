@@ -1,7 +1,10 @@
 //! Turns records in any order into events in the order of their times.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::mem::replace;
+
+use seedbed_support::sorting::{CompactSort, SortByInteger};
 
 use super::interval::FINE;
 use crate::history::edn::Form;
@@ -38,11 +41,15 @@ pub(super) fn is_written(records: &[Record], test: &dyn Fn(&Form) -> bool) -> bo
     })
 }
 
-/// The indices of the records, by their times.
-pub(super) fn by_time(records: &[Record]) -> Vec<usize> {
-    let mut order = Vec::from_iter(0..records.len());
-    order.sort_by_cached_key(|index| (records[*index].invoked, records[*index].returned));
-    order
+/// Sorts records by the times of their calls, and then by those of their returns.
+pub(super) fn sort(records: &mut [Record]) {
+    records.sort_by_integer(|record| {
+        let time = record.invoked.abs_diff(i128::MIN);
+        ((time >> 64) as u64, time as u64)
+    });
+    for simultaneous in records.chunk_by_mut(|one, other| one.invoked == other.invoked) {
+        simultaneous.compact_sort_by_key(|record| record.returned);
+    }
 }
 
 /// Gives numbers to the clients with these names.
@@ -60,19 +67,18 @@ pub(super) fn number_clients(records: &mut [Record], names: &BTreeMap<String, u3
     numbered
 }
 
-/// Whether some client makes a call before its previous one has returned.
-pub(super) fn overlap(records: &[Record], order: &[usize]) -> bool {
+/// Whether some client makes a call before its previous one has returned. The records are sorted.
+pub(super) fn overlap(records: &[Record]) -> bool {
     let mut busy = BTreeMap::new();
-    order.iter().map(|index| &records[*index]).any(|record| {
+    records.iter().any(|record| {
         busy.insert(record.process, record.end()).is_some_and(|until| until > record.invoked)
     })
 }
 
-/// Gives each call to a process that is idle.
-pub(super) fn renumber(records: &mut [Record], order: &[usize]) {
+/// Gives each call to a process that is idle. The records are sorted.
+pub(super) fn renumber(records: &mut [Record]) {
     let mut busy: BTreeSet<(i128, u32)> = BTreeSet::new();
-    for index in order {
-        let record = &mut records[*index];
+    for record in records {
         let idle = busy.first().copied().filter(|(until, _)| *until < record.invoked);
         record.process = idle.map_or(busy.len() as u32, |(_, process)| process);
         idle.inspect(|idle| _ = busy.remove(idle));
@@ -81,36 +87,88 @@ pub(super) fn renumber(records: &mut [Record], order: &[usize]) {
 }
 
 /// The place of an event among all others.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
     time: i128,
     /// The order of the events with the same time.
     rank: u32,
+    /// The number of records that begin later.
+    later_records: Reverse<usize>,
     is_end: bool,
-    record: usize,
+    /// The index of the record among the open ones.
+    slot: usize,
 }
 
-/// The events of all records, each with its file. They are made one by one, to save memory.
-pub(super) fn events(
-    mut records: Vec<Record>,
-    order: &[usize],
+/// The fewest records whose memory is released at once.
+const RELEASED_TOGETHER: usize = 1 << 14;
+
+/// The events of all records, each with its file. The records shrink while the history grows, so
+/// that the two never take their full memory together.
+pub(super) struct Events {
+    /// The records that have no places yet, the earliest last.
+    waiting: Vec<Record>,
+    /// The records with an event in `places`, except for those in the `free_slots`.
+    open: Vec<Record>,
+    free_slots: Vec<usize>,
+    places: BinaryHeap<Reverse<Place>>,
+    /// The time and the rank of each process's last event.
+    last_of_process: BTreeMap<u32, (i128, u32)>,
     functions: Vec<String>,
-) -> impl Iterator<Item = (usize, Event)> + use<> {
-    let mut places = Vec::with_capacity(2 * records.len());
-    let mut last_of_process = BTreeMap::new();
-    for &index in order {
-        let record = &records[index];
-        // At the same time, a call comes before the returns of others and after its client's own.
-        let last = last_of_process.entry(record.process).or_insert((i128::MIN, 0));
-        let begins = (record.invoked, 0).max((last.0, last.1 + 1));
-        *last = record.returned.map_or(begins, |time| (time, 1).max((begins.0, begins.1 + 1)));
-        for ((time, rank), is_end) in [(begins, false), (*last, true)] {
-            places.push(Place { time, rank, is_end, record: index });
+    has_whole_times: bool,
+}
+
+impl Events {
+    /// The records are sorted, and those of one process don't overlap.
+    pub fn of(mut records: Vec<Record>, functions: Vec<String>) -> Events {
+        let is_whole = |time: i128| time % FINE == 0 && time >= 0;
+        let has_whole_times =
+            records.iter().all(|record| is_whole(record.invoked) && is_whole(record.end()));
+        records.reverse();
+        Events {
+            waiting: records,
+            open: Vec::new(),
+            free_slots: Vec::new(),
+            places: BinaryHeap::new(),
+            last_of_process: BTreeMap::new(),
+            functions,
+            has_whole_times,
         }
     }
-    places.sort_by_key(|place| (place.time, place.rank));
-    let is_whole = places.iter().all(|place| place.time % FINE == 0 && place.time >= 0);
-    places.into_iter().map(move |place| {
-        let record = &mut records[place.record];
+
+    /// Gives places to the two events of a record.
+    fn place(&mut self, record: Record) {
+        // At the same time, a call comes before the returns of others and after its client's own.
+        let last = self.last_of_process.entry(record.process).or_insert((i128::MIN, 0));
+        let begins = (record.invoked, 0).max((last.0, last.1 + 1));
+        *last = record.returned.map_or(begins, |time| (time, 1).max((begins.0, begins.1 + 1)));
+        let slot = self.free_slots.pop().unwrap_or(self.open.len());
+        let later_records = Reverse(self.waiting.len());
+        for ((time, rank), is_end) in [(begins, false), (*last, true)] {
+            self.places.push(Reverse(Place { time, rank, later_records, is_end, slot }));
+        }
+        match self.open.get_mut(slot) {
+            Some(free) => *free = record,
+            None => self.open.push(record),
+        }
+        // An allocator may copy what remains, so the steps grow with the length.
+        let unused = self.waiting.capacity() - self.waiting.len();
+        if unused > RELEASED_TOGETHER.max(self.waiting.len() / 8) {
+            self.waiting.shrink_to_fit();
+        }
+    }
+}
+
+impl Iterator for Events {
+    type Item = (usize, Event);
+
+    fn next(&mut self) -> Option<(usize, Event)> {
+        while let Some(record) = self.waiting.pop_if(|record| {
+            self.places.peek().is_none_or(|Reverse(next)| record.invoked <= next.time)
+        }) {
+            self.place(record);
+        }
+        let Reverse(place) = self.places.pop()?;
+        let record = &mut self.open[place.slot];
         let (kind, key, value) = match (place.is_end, record.returned) {
             (false, _) => (Kind::Invoke, record.key.clone(), replace(&mut record.value, Form::Nil)),
             (true, Some(_)) => {
@@ -118,16 +176,19 @@ pub(super) fn events(
             }
             (true, None) => (Kind::Info, record.key.take(), Form::Nil),
         };
-        let time = is_whole.then_some((place.time / FINE) as u64);
+        if place.is_end {
+            self.free_slots.push(place.slot);
+        }
+        let time = self.has_whole_times.then_some((place.time / FINE) as u64);
         let event = Event {
             line: record.line,
             process: Process::Client(record.process),
             kind,
-            function: functions[record.function].clone(),
+            function: self.functions[record.function].clone(),
             key,
             value,
             labels: Labels { time, ..Labels::default() },
         };
-        (record.file, event)
-    })
+        Some((record.file, event))
+    }
 }
