@@ -139,7 +139,7 @@ fn in_parallel(
 struct Found {
     steps: u64,
     /// The calls of explained parts, with the times at which they take effect.
-    points: Vec<(u64, usize, usize)>,
+    points: Vec<(u64, u32, u32)>,
     /// For each undecided part the number of explained calls.
     undecided: Vec<usize>,
     spent: Spent,
@@ -198,7 +198,7 @@ impl Judging<'_> {
         let Found { steps, points, undecided, spent, .. } = &mut self.found;
         let Some(explained) = undecided.iter().max().copied() else {
             points.sort_unstable();
-            let order = points.iter().map(|(_, _, call)| *call).collect();
+            let order = points.iter().map(|(_, _, call)| *call as usize).collect();
             let explanation =
                 "An order of the calls explains every response and respects real time.";
             return Verdict::Holds(Witness { algorithm, explanation: explanation.into(), order });
@@ -217,10 +217,10 @@ fn linearization_points(
     history: &NumberedHistory,
     calls: &[usize],
     order: &[usize],
-) -> impl Iterator<Item = (u64, usize, usize)> {
+) -> impl Iterator<Item = (u64, u32, u32)> {
     let mut moment = 0;
     order.iter().enumerate().map(move |(place, call)| {
         moment = moment.max(history.calls[calls[*call]].from);
-        (moment, place, calls[*call])
+        (moment, place as u32, calls[*call] as u32)
     })
 }

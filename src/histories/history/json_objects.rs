@@ -116,7 +116,7 @@ impl Scan {
                 bytes.get(at)?;
                 self.escaped = false;
             } else {
-                at += memchr2(b'"', b'\\', &bytes[at..])?;
+                at += plain_bytes(&bytes[at..])?;
                 self.escaped = bytes[at] == b'\\';
                 self.quoted = self.escaped;
             }
@@ -124,6 +124,13 @@ impl Scan {
         }
         Some(at)
     }
+}
+
+/// The number of bytes before a quote or a backslash. Most strings are too short for `memchr2`.
+fn plain_bytes(bytes: &[u8]) -> Option<usize> {
+    let (first, rest) = bytes.split_at(bytes.len().min(16));
+    let near = first.iter().position(|byte| matches!(byte, b'"' | b'\\'));
+    near.or_else(|| Some(first.len() + memchr2(b'"', b'\\', rest)?))
 }
 
 /// An error of the parser in an object that begins on this line.

@@ -60,6 +60,7 @@ mod fields;
 mod interval;
 mod invocation;
 mod json;
+mod json_cells;
 mod omitted;
 mod order;
 mod outcome;

@@ -203,7 +203,8 @@ impl Import for Kv {
     }
 
     fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {
-        if let Some(key) = event.key.as_ref().map(name).transpose()?
+        if !matches!(&event.key, Some(Form::String(key)) if *key == op.key)
+            && let Some(key) = event.key.as_ref().map(name).transpose()?
             && key != op.key
         {
             let call = Self::encoded(op, None);

@@ -23,6 +23,8 @@ pub(super) struct Column {
     /// The roles that the column can have. Of several fields of a record, the lowest rank gets a
     /// role.
     ranks: Vec<(Role, usize)>,
+    /// One bit for each role in `ranks`.
+    role_bits: u32,
     /// The values that `--fields` lists for it, each with its role.
     pub declared: Vec<(Role, String)>,
     /// Whether `--fields` gives the role `ok` to the column, or to some of its values.
@@ -58,7 +60,14 @@ pub(super) struct Column {
 
 impl Column {
     pub fn can_have(&self, role: Role) -> bool {
-        self.ranks.iter().any(|(own, _)| *own == role)
+        self.role_bits & 1 << role as u32 != 0
+    }
+
+    /// Whether an object in this column is only read through its fields. It `has_result` if one of
+    /// those can be the result.
+    pub fn only_groups(&self, has_result: bool) -> bool {
+        let is_outranked = has_result && self.role_bits == 1 << Role::Result as u32;
+        self.declared.is_empty() && (is_outranked || self.role_bits == 0 && self.purpose.is_none())
     }
 
     /// Whether the column's name or `--fields` says that it has statuses, or flags for success.
@@ -67,6 +76,15 @@ impl Column {
         (is_status || !self.declared.is_empty() || self.can_have(Role::Ok))
             && !self.can_have(Role::Result)
             && !self.is_displaced_result
+    }
+
+    /// Whether a cell of the column may say how its call ended, other than by being its result.
+    pub fn may_state_outcome(&self) -> bool {
+        !matches!(self.purpose, None | Some(Purpose::Result))
+            || !self.declared.is_empty()
+            || self.can_have(Role::Ok)
+            || self.can_have(Role::Exists)
+            || self.can_have(Role::Unknown)
     }
 
     /// A role that the column can have, or else the one that its name suggests.
@@ -254,6 +272,7 @@ impl<'a> Columns<'a> {
             parent,
             name: name.to_owned(),
             children: BTreeMap::new(),
+            role_bits: ranks.iter().map(|(role, _)| 1 << *role as u32).sum(),
             ranks,
             declared,
             has_declared_ok,
@@ -286,14 +305,19 @@ impl<'a> Columns<'a> {
             }
         }
         row.without_role.clear();
-        row.without_role
-            .extend((0..row.cells.len()).filter(|index| !row.roles.contains(&Some(*index))));
-        let mut is_filled = [false; ROLES.len()];
-        for (role, index) in row.roles.into_iter().enumerate() {
-            let Some(cell) = index.map(|index| &row.cells[index]) else { continue };
-            self.all[cell.column].is_used = true;
-            is_filled[role] = !field_names::is_empty(&cell.value);
-            self.filled[role] += usize::from(is_filled[role]);
+        for (index, cell) in row.cells.iter().enumerate() {
+            let column = &mut self.all[cell.column];
+            let mut has_role = false;
+            for &(role, _) in &column.ranks {
+                if row.roles[role as usize] == Some(index) {
+                    has_role = true;
+                    self.filled[role as usize] += usize::from(!field_names::is_empty(&cell.value));
+                }
+            }
+            column.is_used |= has_role;
+            if !has_role {
+                row.without_role.push(index);
+            }
         }
         for cell in row.others().filter(|cell| !field_names::is_empty(&cell.value)) {
             let column = &mut self.all[cell.column];
@@ -302,7 +326,8 @@ impl<'a> Columns<'a> {
             }
             column.first_line.get_or_insert(row.line);
             for role in column.hint.into_iter().chain([Role::Result]) {
-                column.shared[role as usize] += usize::from(is_filled[role as usize]);
+                let is_filled = row.get(role).is_some_and(|value| !field_names::is_empty(value));
+                column.shared[role as usize] += usize::from(is_filled);
             }
             let lacking = column.hint.filter(|role| row.get(*role).is_none());
             column.suggestion = column.suggestion.or(lacking);

@@ -1,21 +1,17 @@
 //! Records in JSON: one object for each call.
 
-use std::borrow::Cow;
-use std::fmt;
 use std::io::BufRead;
 
 use serde::Deserializer;
-use serde::de::{MapAccess, Visitor};
 
 use super::columns::{Cell, Column, Columns, Row, RowSink};
 use super::fields::Fields;
+use super::json_cells::Object;
 use super::roles::Role;
-use crate::history::edn::Form;
-use crate::history::json_lines::{AsEdn, Name, repeated};
 use crate::history::json_objects::{not_parsed, objects};
+use crate::history::processes;
 use crate::history::text::{Fault, faulty};
 use crate::history::watch::is_transaction;
-use crate::history::{field_names, processes};
 
 /// Passes each record of a text to `sink`.
 pub(super) fn rows(
@@ -27,8 +23,11 @@ pub(super) fn rows(
     objects(text, &mut |line, text| {
         row.line = line;
         row.cells.clear();
-        let parsed = serde_json::Deserializer::from_str(text)
-            .deserialize_map(Object { columns, cells: &mut row.cells });
+        let parsed = serde_json::Deserializer::from_str(text).deserialize_map(Object {
+            columns,
+            cells: &mut row.cells,
+            parent: None,
+        });
         parsed.map_err(|error| not_parsed(line, "record", &error))?;
         columns.assign_roles(&mut row);
         sink(columns, &mut row)
@@ -92,44 +91,4 @@ fn is_whole_call(columns: &Columns<'_>, row: &Row) -> bool {
         && find(Role::Function).is_some_and(|name| name != "txn" && !processes::is_fault(&name))
         && !find(Role::Process).is_some_and(|name| processes::is_nemesis(&name))
         && !row.get(Role::Value).is_some_and(is_transaction)
-}
-
-/// Collects the fields of one object.
-struct Object<'a, 'b> {
-    columns: &'a mut Columns<'b>,
-    cells: &'a mut Vec<Cell>,
-}
-
-impl Object<'_, '_> {
-    fn add(&mut self, parent: Option<usize>, name: &str, value: Form) {
-        let column = self.columns.find_at(self.cells.len(), parent, name);
-        let mut parts = Vec::new();
-        if self.columns.all[column].is_nested {
-            parts = value.entries().unwrap_or_default();
-        }
-        if let (true, Some(items)) = (self.columns.all[column].has_named_part, value.items()) {
-            parts = (0..).map(Form::Integer).zip(items.into_owned()).collect();
-        }
-        self.cells.push(Cell { column, value });
-        for (name, part) in parts {
-            self.add(Some(column), &name.name(), part);
-        }
-    }
-}
-
-impl<'de> Visitor<'de> for Object<'_, '_> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<M: MapAccess<'de>>(mut self, mut map: M) -> Result<(), M::Error> {
-        let mut names: Vec<Cow<'de, str>> = Vec::with_capacity(12);
-        while let Some((Name(name), AsEdn(value))) = map.next_entry()? {
-            self.add(None, &name, value);
-            names.push(name);
-        }
-        field_names::repeated(&names).map_or(Ok(()), |name| Err(repeated(name)))
-    }
 }

@@ -93,14 +93,17 @@ impl Statuses {
     ) -> Status {
         let class = Class::of(function);
         let observes = class == Class::Reads;
-        let column_of = |role| row.cell(role).map(|cell| cell.column);
-        let input = column_of(Role::Function).and_then(|column| columns.all[column].parent);
         let mut status = Status::Unstated;
         self.overruled.clear();
         self.has_void_result = false;
-        for cell in row.cells.iter().filter(|cell| !field_names::is_empty(&cell.value)) {
-            let has = |role| column_of(role) == Some(cell.column);
+        for cell in &row.cells {
             let column = &columns.all[cell.column];
+            if !column.may_state_outcome() && of_read != Some(cell.column)
+                || field_names::is_empty(&cell.value)
+            {
+                continue;
+            }
+            let has = |role| row.has(role, cell.column);
             let is_data = observes && has(Role::Result);
             let is_in_scope = self.is_in_scope(cell.column, class);
             let declared = self.declared(column, cell, row, function);
@@ -129,7 +132,7 @@ impl Statuses {
                     None => self.of_status(cell, row.line, observes),
                 },
                 None if column.purpose.is_none() && column.declared.is_empty() => continue,
-                None if input.is_some() && column.parent == input => continue,
+                None if columns.is_input(cell.column, row) => continue,
                 None if !row.others().any(|other| other.column == cell.column) => continue,
                 None => match self.of_other(columns, cell, row.line, observes) {
                     Some(said) => said,

@@ -264,9 +264,12 @@ impl Table {
             let is_null = column.can_have(Role::Result) || column.can_have(Role::From);
             return is_null.then_some(Form::Nil);
         }
-        let is_time = [Role::Call, Role::Return, Role::Duration].map(|it| column.can_have(it));
-        if is_time.contains(&true) && text != "null" {
-            return Some(Form::String(self.with_decimal_point(text)));
+        let is_time = column.can_have(Role::Call)
+            || column.can_have(Role::Return)
+            || column.can_have(Role::Duration);
+        if is_time && text != "null" {
+            let as_text = |_| Form::String(self.with_decimal_point(text));
+            return Some(text.parse().map_or_else(as_text, Form::Integer));
         }
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte));
         let is_argument = [Role::Value, Role::From, Role::To].iter().any(|it| column.can_have(*it));
