@@ -46,7 +46,7 @@
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,
 //!   `true`, `false`, `null`, or a list or object in JSON is that value, and any other is a text.
 //!   `NULL` and `\N` count as empty.
-//! - A row that begins with `#`, `//` or `--` is a comment, unless it has all cells and a time.
+//! - A row that begins with `#`, `//` or `--` is a comment, unless it has the time of a call.
 //! - Spaces around cells are removed if the header or an operation has some, or if one follows each
 //!   delimiter of a row.
 //! - A key with a dot is a text, and so is such a value of a `kv`. But its value `1.0`, as pandas

@@ -162,6 +162,8 @@ fn comments_between_rows_are_skipped() {
     let marked = CSV.replace("\nc", "\n#");
     Recording::of(&marked).assert_says("kv", &[": violated", "is read as a call"]);
     Recording::of(&marked.replace(",16,17", "")).assert_says("kv", &["cut off"]);
+    Recording::of(&marked.replace(",12", "")).assert_says("kv", &["refused: history:2"]);
+    Recording::of(&marked.replace("start", "begin")).assert_says("kv", &["call=begin"]);
     let lost = "#run\nop,value,result,start,end\nwrite,1,,1,2\nread,,1,3,4\nread,,,5,6\n";
     Recording::of_files(&[("a.csv", lost)]).assert_says("register", &[": violated"]);
 }

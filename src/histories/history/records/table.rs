@@ -212,7 +212,7 @@ impl Table {
         }
         // Where calls begin like comments, a short row may be a call that is cut off.
         let may_be_call = columns.remarks.marked_call.is_some() && record.len() > 1;
-        if may_be_call || record.len() >= header.columns.len() && self.is_call(record, header) {
+        if may_be_call || record.len() >= FEWEST_COLUMNS && self.is_call(record, header) {
             columns.remarks.marked_call.get_or_insert(line);
             return Ok(false);
         }
@@ -335,7 +335,11 @@ impl Header {
             return Err(format!("the header has the field `{}` twice", plain(name)));
         }
         let indices = Vec::from_iter(names.iter().map(|name| columns.find(None, name)));
-        let position = |role| indices.iter().position(|index| columns.all[*index].can_have(role));
+        let position = |role| {
+            let all = || indices.iter().map(|index| &columns.all[*index]);
+            let suggested = || all().position(|column| column.hint == Some(role));
+            all().position(|column| column.can_have(role)).or_else(suggested)
+        };
         Ok(Header {
             function: position(Role::Function),
             call: position(Role::Call),
