@@ -182,6 +182,13 @@ pub(super) struct Interpretation {
     statuses_of_reads: Option<usize>,
 }
 
+impl Interpretation {
+    /// The default interpretation, except that a duration stands for an absent return.
+    pub fn with_durations() -> Self {
+        Interpretation { uses_durations: true, ..Interpretation::default() }
+    }
+}
+
 impl<'a> Records<'a> {
     pub fn new(
         fields: &'a Fields,
@@ -220,15 +227,22 @@ impl<'a> Records<'a> {
         Records { columns, calls }
     }
 
-    /// After a reading with the default interpretation: the one that the records need.
-    pub fn interpretation(&mut self) -> Interpretation {
+    /// Whether the records have only durations, which were ignored, so that no outcome was read.
+    pub fn need_durations(&self) -> bool {
+        self.calls.ignored_duration.is_some() && !self.calls.has_returns
+    }
+
+    /// After a first reading of the outcomes: the interpretation that they need, if it is another.
+    pub fn interpretation(&mut self) -> Option<Interpretation> {
         let Records { columns, calls } = self;
-        Interpretation {
-            uses_durations: calls.ignored_duration.is_some() && !calls.has_returns,
+        let needed = Interpretation {
+            uses_durations: false,
             keeps_texts: columns.decimals.need_texts(calls.function_indices.contains_key("append")),
             exemptions: calls.statuses.scopes.exemptions(columns),
             statuses_of_reads: calls.read_statuses.column(&calls.all),
-        }
+        };
+        (needed != Interpretation::default())
+            .then_some(Interpretation { uses_durations: calls.uses_durations, ..needed })
     }
 
     /// Reads the records of one file.

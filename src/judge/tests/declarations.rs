@@ -69,3 +69,9 @@ fn an_update_keeps_its_result_if_reads_have_theirs_elsewhere() {
             .assert_says("cas-register", &[verdict, "!Warning"]);
     }
 }
+
+#[test]
+fn a_flag_that_is_never_set_hides_nothing_in_records_with_durations() {
+    let text = "op,value,result,swapped,start,duration\nwrite,1,,false,1,1\nread,,,false,3,1\n";
+    advised(Recording::of(text), "register", "ok=swapped").assert_says("register", &[": violated"]);
+}

@@ -147,8 +147,11 @@ impl Files {
             Ok(records)
         };
         let mut records = read(Interpretation::default())?;
-        let needed = records.interpretation();
-        if needed != Interpretation::default() {
+        if records.need_durations() {
+            drop(records);
+            records = read(Interpretation::with_durations())?;
+        }
+        if let Some(needed) = records.interpretation() {
             drop(records);
             records = read(needed)?;
         }

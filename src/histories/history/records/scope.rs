@@ -76,7 +76,9 @@ impl Scopes {
             let is_result = column.purpose == Some(Purpose::Result);
             // A previous value may be 1 by chance.
             let has_previous_values = is_result && column.can_have(Role::Ok) && writes.has_data;
-            let is_for_attempts = attempts.has_values
+            // A field such as `swapped` is false even for reads if no call is an attempt.
+            let is_for_attempts = (attempts.has_values
+                || is_result && reads.has_values && !writes.has_successes)
                 && !reads.has_successes
                 && (!writes.has_successes || has_previous_values);
             if is_for_attempts && writes.has_values {
