@@ -131,13 +131,15 @@ pub(super) struct Row {
 pub(super) type RowSink<'a> = &'a mut dyn FnMut(&mut Columns<'_>, &mut Row) -> Result<(), Fault>;
 
 impl Row {
+    #[inline]
     pub fn cell(&self, role: Role) -> Option<&Cell> {
         self.roles[role as usize].map(|index| &self.cells[index])
     }
 
     /// The value for a role, unless it is absent or `null`.
+    #[inline]
     pub fn get(&self, role: Role) -> Option<&Form> {
-        self.cell(role).map(|cell| &cell.value).filter(|value| **value != Form::Nil)
+        self.cell(role).map(|cell| &cell.value).filter(|value| !matches!(value, Form::Nil))
     }
 
     /// Whether the cell of a column has a role.

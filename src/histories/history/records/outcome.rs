@@ -172,6 +172,9 @@ impl Ending<'_, '_> {
                 self.unconfirmed.take_other_result(place, cell.column, true);
             }
         }
+        if matches!((result, self.status), (Form::Nil, Status::Unstated | Status::Succeeded)) {
+            return Some(Form::Nil);
+        }
         let is_silent = SILENT.contains(&function) && function != "transfer";
         let answers = ANSWERING.contains(&function);
         let flag = self.flag(result);
