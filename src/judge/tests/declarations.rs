@@ -75,3 +75,12 @@ fn a_flag_that_is_never_set_hides_nothing_in_records_with_durations() {
     let text = "op,value,result,swapped,start,duration\nwrite,1,,false,1,1\nread,,,false,3,1\n";
     advised(Recording::of(text), "register", "ok=swapped").assert_says("register", &[": violated"]);
 }
+
+#[test]
+fn a_field_for_errors_keeps_the_advice_on_the_result_of_an_attempt() {
+    let fields = "result=value,unknown=error";
+    let history =
+        table(",error", &["write,,,1,,", "cas,1,2,,swapped,", "read,,,1,,"]).fields(fields);
+    advised(history, "cas-register", &format!("{fields},ok=result:swapped"))
+        .assert_says("cas-register", &[": violated"]);
+}

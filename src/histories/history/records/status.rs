@@ -298,6 +298,7 @@ fn is_overruled(columns: &Columns<'_>, column: usize) -> bool {
 /// A column that states successes always counts, because its other values can't be successes too.
 fn can_be_overruled(column: &Column) -> bool {
     !column.states_outcomes
+        && !column.is_displaced_result
         && column.declared.is_empty()
         && ![Role::Ok, Role::Exists, Role::Result].into_iter().any(|role| column.can_have(role))
 }
