@@ -128,6 +128,8 @@ impl Expands for Worker<'_> {
     fn refresh(&mut self) {
         self.tables().refresh();
         self.steps.refresh();
+        self.next.prefilter.refresh();
+        self.final_phase.iter_mut().for_each(FinalPhase::refresh);
     }
 
     fn set_sleep_set(&mut self, asleep: SleepSet) {

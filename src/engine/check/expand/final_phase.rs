@@ -12,7 +12,7 @@ use crate::check::state::vector::StateVector;
 use crate::world::{FinalCallDue, Part, System, Topic, Transition, World};
 
 use super::conditions::ConditionCache;
-use super::quiescence::Quiescence;
+use super::quiescence::LazyQuiescence;
 
 /// What one thread has learnt about the final calls.
 pub struct FinalPhase {
@@ -20,7 +20,7 @@ pub struct FinalPhase {
     /// `Part::Calls`.
     waits_for_nothing: Memo<ValueId, bool>,
     due: ConditionCache<FinalCallDue>,
-    rounds: Option<Box<Quiescence>>,
+    rounds: LazyQuiescence,
     /// Whether some state was not shown to become quiescent, which ends the search with its level.
     has_doubt: bool,
 }
@@ -30,14 +30,20 @@ impl FinalPhase {
     pub fn new(shared: &Shared) -> Option<FinalPhase> {
         (shared.instance.has_final_phase() && !shared.space.needs_interpreter()).then(|| {
             let due = ConditionCache::new(shared);
-            FinalPhase { waits_for_nothing: Memo::default(), due, rounds: None, has_doubt: false }
+            let rounds = LazyQuiescence::before_final_call(shared.instance.nodes());
+            FinalPhase { waits_for_nothing: Memo::default(), due, rounds, has_doubt: false }
         })
     }
 
-    /// A `FinalPhase` for another thread, which shares what this one knows about the systems.
+    /// A `FinalPhase` for another thread, which shares the caches of this one.
     pub fn sibling(&self) -> FinalPhase {
-        let due = self.due.clone();
-        FinalPhase { waits_for_nothing: Memo::default(), due, rounds: None, has_doubt: false }
+        let (due, rounds) = (self.due.clone(), self.rounds.sibling());
+        FinalPhase { waits_for_nothing: Memo::default(), due, rounds, has_doubt: false }
+    }
+
+    /// Makes the look-ups faster for what other threads have added.
+    pub fn refresh(&mut self) {
+        self.rounds.refresh();
     }
 
     /// The world of a state with its enabled final calls, if it has some that the cache does not
@@ -70,8 +76,7 @@ impl FinalPhase {
         let due = self.due.get(tables, parts, |world| world.system.final_call_due());
         let (mut settles, mut changes) = (!due.needs_quiescence, false);
         if !settles && !due.has_chooser && !self.has_doubt && shared.caches_rounds() {
-            let new = || Box::new(Quiescence::before_final_call(tables.world(parts, &[])));
-            let rounds = self.rounds.get_or_insert_with(new);
+            let rounds = self.rounds.get(tables, parts);
             (settles, changes) = (rounds.settles(tables, state), rounds.has_changed());
         }
         if !settles {

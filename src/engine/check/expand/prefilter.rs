@@ -14,7 +14,7 @@ use crate::world::{Component, Kind, Part, Renaming, World};
 
 use super::conditions::ConditionCache;
 use super::pairs::Pairs;
-use super::quiescence::Quiescence;
+use super::quiescence::LazyQuiescence;
 
 /// The states that are known to violate nothing.
 pub struct Prefilter {
@@ -23,8 +23,8 @@ pub struct Prefilter {
     pairs: Option<Pairs>,
     /// Whether a system may violate a property, if there is a property of the system.
     systems: Option<ConditionCache<bool>>,
-    has_quiescent: bool,
-    quiescence: Option<Box<Quiescence>>,
+    /// The runs to quiescence, if there is a property of that state.
+    quiescence: Option<LazyQuiescence>,
 }
 
 impl Prefilter {
@@ -34,8 +34,7 @@ impl Prefilter {
         Prefilter {
             pairs: has(Kind::EachPair).then(Pairs::default),
             systems: has(Kind::System).then(|| ConditionCache::new(shared)),
-            has_quiescent: has(Kind::Quiescent),
-            quiescence: None,
+            quiescence: has(Kind::Quiescent).then(|| LazyQuiescence::new(shared.instance.nodes())),
         }
     }
 
@@ -44,10 +43,19 @@ impl Prefilter {
         self.pairs.iter_mut().for_each(Pairs::release_replaced);
     }
 
-    /// The prefilter of another thread, which shares the safe pairs and systems.
+    /// The prefilter of another thread, which shares all results.
     pub fn sibling(&self) -> Self {
         let (pairs, systems) = (self.pairs.clone(), self.systems.clone());
-        Prefilter { pairs, systems, has_quiescent: self.has_quiescent, quiescence: None }
+        Prefilter {
+            pairs,
+            systems,
+            quiescence: self.quiescence.as_ref().map(LazyQuiescence::sibling),
+        }
+    }
+
+    /// Makes the look-ups faster for what other threads have added.
+    pub fn refresh(&mut self) {
+        self.quiescence.iter_mut().for_each(LazyQuiescence::refresh);
     }
 
     /// Whether the value of a part may violate a property by itself, under any renaming.
@@ -103,7 +111,7 @@ impl Prefilter {
     #[inline]
     pub fn flags_system(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
         self.systems.is_some() && self.flags_invariant(tables, &state.parts)
-            || self.has_quiescent && self.flags_end(tables, state)
+            || self.quiescence.is_some() && self.flags_end(tables, state)
     }
 
     /// Whether a state may violate a property of the system.
@@ -120,11 +128,10 @@ impl Prefilter {
     fn flags_end(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
         let (shared, renamings) = (tables.shared, &tables.shared.reductions.renamings);
         // The way to quiescence goes by the names of nodes, so each image has its own.
-        if shared.caches_rounds() {
-            let new = || Box::new(Quiescence::new(tables.world(&state.parts, &[])));
-            if self.quiescence.get_or_insert_with(new).is_fine(tables, state) {
-                return false;
-            }
+        if let (Some(runs), true) = (&mut self.quiescence, shared.caches_rounds())
+            && runs.get(tables, &state.parts).is_fine(tables, state)
+        {
+            return false;
         }
         let flights = tables.flights_of(state);
         let is_broken = |world: &World| shared.evaluator.at_rest(world).is_some();

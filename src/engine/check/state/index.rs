@@ -54,20 +54,6 @@ impl Index {
         self.count = 0;
     }
 
-    /// The number of a value, if it has one.
-    #[inline]
-    pub fn find(&self, hash: u64, is_it: impl Fn(usize) -> bool) -> Option<usize> {
-        let (mut place, tag) = (self.place(hash), hash as u32 & !self.mask);
-        loop {
-            let slot = *self.slots.get(place)?;
-            let number = ((slot & self.mask) as usize).checked_sub(1)?;
-            if slot & !self.mask == tag && is_it(number) {
-                return Some(number);
-            }
-            place = if place + 1 == self.slots.len() { 0 } else { place + 1 };
-        }
-    }
-
     /// The number of a value, and whether it is new.
     #[inline]
     pub fn number(&mut self, hash: u64, is_it: impl Fn(usize) -> bool) -> (u32, bool) {

@@ -88,19 +88,18 @@ impl<V> KeyTable<V> {
         self.entries.len()
     }
 
-    /// The number of a key, if it is in the table.
-    #[inline]
-    pub fn find(&self, key: &[u8]) -> Option<usize> {
-        self.index.find(hash_of(key), |number| self.key(number) == key)
-    }
-
     /// The number of a key. A new key gets the value that `value` returns.
     #[inline]
     pub fn intern(&mut self, key: &[u8], value: impl FnOnce() -> V) -> usize {
+        self.intern_hashed(key, hash_of(key), value)
+    }
+
+    /// Like [`KeyTable::intern`], for a key whose [`hash_of`] is known.
+    #[inline]
+    pub fn intern_hashed(&mut self, key: &[u8], hash: u64, value: impl FnOnce() -> V) -> usize {
         let KeyTable { bytes, entries, index } = self;
         index.reserve(1, 10, |number| hash_of(key_at(bytes, entries, number)));
-        let (number, is_new) =
-            index.number(hash_of(key), |number| key_at(bytes, entries, number) == key);
+        let (number, is_new) = index.number(hash, |number| key_at(bytes, entries, number) == key);
         if is_new {
             bytes.extend_from_slice(key);
             entries.push((bytes.len(), value()));
@@ -160,15 +159,14 @@ mod tests {
         let (mut table, mut key) = (KeyTable::default(), Key::default());
         for (number, value) in values.iter().enumerate() {
             key.begin(value);
-            assert_eq!(table.find(key.bytes()), None, "{value:?}");
-            assert_eq!(table.intern(key.bytes(), || number), number);
+            assert_eq!(table.intern(key.bytes(), || number), number, "{value:?}");
         }
         for (number, value) in values.iter().enumerate() {
             key.begin(value);
-            assert_eq!(table.find(key.bytes()), Some(number));
+            assert_eq!(*table.value(number), number);
             assert_eq!(table.intern(key.bytes(), || unreachable!()), *table.value(number));
         }
         table.clear();
-        assert_eq!((table.len(), table.find(key.bytes())), (0, None));
+        assert_eq!((table.len(), table.intern(key.bytes(), || 0), table.len()), (0, 0, 1));
     }
 }

@@ -11,6 +11,8 @@
 //!   looked up before the first round: many states differ only in their budgets, or in a pause.
 //!   Once a condition depends on the budgets, runs with different budgets share nothing.
 //!
+//! All threads of a search share both caches.
+//!
 //! In an *idle* round, which has changed no state yet, two such runs may still end at different
 //! times, because they have seen different no-ops. So these points are shared only if no state ever
 //! changes after them. Then it does not matter when a run ends, and no result depends on which
@@ -19,10 +21,11 @@
 //! If a run ends with a violation or not at all, the property checker repeats it, and decides.
 
 mod read_sets;
+mod results;
 mod steps;
 
 use crate::check::state::ids::ValueId;
-use crate::check::state::keys::{Key, KeyTable};
+use crate::check::state::keys::Key;
 use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -31,11 +34,11 @@ use crate::world::{
     Client, Component, DigestMap, Interpreter, Part, Point, Scheduler, Settling, Transition, World,
 };
 
+use results::{Results, Slot};
 use steps::CachedSteps;
 
-/// The size of the shared results at which all are discarded before the next run. A breadth-first
-/// search has left most of them behind. A single run adds at most as much again.
-const RESULT_BYTES_MAX: u64 = 1 << 22;
+/// The most points of one run that get its result.
+const POINTS_MAX: usize = 1 << 16;
 
 /// The number of rounds for which a quiescent world runs on, to show that it repeats itself.
 const ROUNDS_TO_REPEAT: usize = 64;
@@ -43,6 +46,45 @@ const ROUNDS_TO_REPEAT: usize = 64;
 /// The margin below the limit of rounds. A run that enters it is left to the property checker,
 /// because a shared result may be off by the rounds that it takes to notice a fixed point.
 const ROUNDS_SPARED: usize = 16;
+
+/// A thread's [`Quiescence`], which is made from the first state that needs it.
+pub struct LazyQuiescence {
+    caches: Option<(CachedSteps, Results)>,
+    started: Option<Box<Quiescence>>,
+    is_before_final_call: bool,
+}
+
+impl LazyQuiescence {
+    /// Has empty caches, for the runs that are judged.
+    pub fn new(nodes: u8) -> LazyQuiescence {
+        let caches = Some((CachedSteps::new(nodes), Results::default()));
+        LazyQuiescence { caches, started: None, is_before_final_call: false }
+    }
+
+    /// Has empty caches, for the runs that a final call waits for.
+    pub fn before_final_call(nodes: u8) -> LazyQuiescence {
+        LazyQuiescence { is_before_final_call: true, ..LazyQuiescence::new(nodes) }
+    }
+
+    /// The one of another thread, with the same caches. It must be made before the first run.
+    pub fn sibling(&self) -> LazyQuiescence {
+        let caches = self.caches.clone().expect("no run has begun");
+        LazyQuiescence { caches: Some(caches), started: None, ..*self }
+    }
+
+    /// Makes the look-ups faster for what other threads have added.
+    pub fn refresh(&mut self) {
+        self.started.iter_mut().for_each(|it| it.settling.interpreter.steps.refresh());
+    }
+
+    /// `parts` are those of any state of the search.
+    pub fn get(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> &mut Quiescence {
+        self.started.get_or_insert_with(|| {
+            let caches = self.caches.take().expect("no run has begun");
+            Box::new(Quiescence::new(tables.world(parts, &[]), caches, self.is_before_final_call))
+        })
+    }
+}
 
 /// Decides for one thread which states reach quiescence without a violation.
 pub struct Quiescence {
@@ -74,8 +116,7 @@ enum Stage<'a> {
 /// The cached steps, and the results of earlier runs.
 struct SharingRuns {
     steps: CachedSteps,
-    /// For points of runs, after how many more rounds they were quiescent without a violation.
-    results: KeyTable<Option<u16>>,
+    results: Results,
     key: Key,
     /// Whether a run is looked up before its first round.
     shares_beginnings: bool,
@@ -83,25 +124,28 @@ struct SharingRuns {
     has_changed: bool,
     /// The clients at the beginning of the current run.
     clients: Vec<Client>,
-    /// The points of the current run, by their number in `results`, each with its round: those
+    /// The points of the current run, by their slot in `results`, each with its round: those
     /// that are not idle, and the idle ones after the last of these.
-    points: Vec<(usize, usize)>,
-    idle_points: Vec<(usize, usize)>,
+    points: Vec<(Slot, usize)>,
+    idle_points: Vec<(Slot, usize)>,
     /// The remaining rounds of the current run, once it has merged with an earlier one.
     remaining: Option<usize>,
 }
 
 impl Quiescence {
-    /// Starts with empty caches. `world` is any world of the search.
-    pub fn new(world: World) -> Quiescence {
-        let steps = CachedSteps::new(&world);
+    fn new(
+        world: World,
+        (steps, results): (CachedSteps, Results),
+        is_before_final_call: bool,
+    ) -> Quiescence {
         let ids = Part::all(world.system.instance.nodes()).map(|_| Memo::default()).collect();
         let runs = SharingRuns {
             steps,
-            results: KeyTable::default(),
+            results,
             key: Key::default(),
-            // Only faults make several states recover to the same world.
-            shares_beginnings: world.system.instance.has_faults(),
+            // Only faults make several states recover to the same world. Before a final call, a
+            // run without any step would not show whether a node changes.
+            shares_beginnings: world.system.instance.has_faults() && !is_before_final_call,
             has_changed: false,
             clients: Vec::new(),
             points: Vec::new(),
@@ -110,22 +154,7 @@ impl Quiescence {
         };
         let settling = Settling::new(world, runs);
         let (has_calls_ahead, with_forfeited, clients) = Default::default();
-        Quiescence {
-            settling,
-            ids,
-            has_calls_ahead,
-            with_forfeited,
-            clients,
-            is_before_final_call: false,
-        }
-    }
-
-    /// Starts with empty caches, for the runs that a final call waits for.
-    pub fn before_final_call(world: World) -> Quiescence {
-        let mut rounds = Quiescence { is_before_final_call: true, ..Quiescence::new(world) };
-        // A run without any step would not show whether a node changes.
-        rounds.settling.interpreter.shares_beginnings = false;
-        rounds
+        Quiescence { settling, ids, has_calls_ahead, with_forfeited, clients, is_before_final_call }
     }
 
     /// Whether a state is known to become quiescent, or to end a call on its way there.
@@ -207,13 +236,13 @@ impl Quiescence {
     fn share(&mut self, rounds: usize) {
         let SharingRuns { results, points, idle_points, remaining, .. } =
             &mut self.settling.interpreter;
-        keep(results, points, rounds);
+        results.keep(points, rounds);
         // If the run has merged at an idle point, it is known that nothing changes any more.
         if !idle_points.is_empty()
             && (remaining.is_some() || self.settling.never_changes(ROUNDS_TO_REPEAT))
         {
             let SharingRuns { results, idle_points, .. } = &mut self.settling.interpreter;
-            keep(results, idle_points, rounds);
+            results.keep(idle_points, rounds);
         }
     }
 
@@ -234,19 +263,9 @@ impl Quiescence {
     }
 }
 
-/// Notes at each point of a run how many of its rounds remain.
-fn keep(results: &mut KeyTable<Option<u16>>, points: &[(usize, usize)], rounds: usize) {
-    for &(number, round) in points {
-        *results.value_mut(number) = Some((rounds - round) as u16);
-    }
-}
-
 impl SharingRuns {
     /// Begins a run from this world.
     fn begin(&mut self, world: &World) {
-        if self.results.bytes_used() >= RESULT_BYTES_MAX {
-            self.results.clear();
-        }
         self.clients.clone_from(&world.system.clients);
         self.points.clear();
         self.idle_points.clear();
@@ -256,17 +275,12 @@ impl SharingRuns {
     /// Whether an earlier run has gone on from the point with the last key. If not, this run will
     /// tell.
     fn look_up(&mut self, round: usize, is_idle: bool) -> bool {
-        let number = if self.results.bytes_used() < 2 * RESULT_BYTES_MAX {
-            Some(self.results.intern(self.key.bytes(), || None))
-        } else {
-            self.results.find(self.key.bytes())
-        };
-        let Some(number) = number else { return false };
-        self.remaining = self.results.value(number).map(usize::from);
-        if self.remaining.is_none() {
-            let points = if is_idle { &mut self.idle_points } else { &mut self.points };
-            points.push((number, round));
+        let found = self.results.look_up(self.key.bytes());
+        let points = if is_idle { &mut self.idle_points } else { &mut self.points };
+        if let (Err(slot), true) = (found, points.len() < POINTS_MAX) {
+            points.push((slot, round));
         }
+        self.remaining = found.ok();
         self.remaining.is_some()
     }
 }

@@ -4,8 +4,8 @@
 //! puts some messages in flight. The ids are not those of the search: these runs reach values
 //! before the search does, and what the search has interned must follow from its levels alone.
 
+use crate::check::state::concurrent::SharedMap;
 use crate::check::state::ids::{Id, ValueId};
-use crate::check::state::interner::Table;
 use crate::check::state::memo::{Memo, memoize};
 use crate::protocol::NodeId;
 use crate::world::{
@@ -16,12 +16,14 @@ use crate::world::{
 use super::read_sets::{ReadSet, ReadSetCache};
 
 /// The enabled deliveries of a message.
+#[derive(Clone)]
 struct Deliveries {
     with_effect: Box<[Transition]>,
     no_op: Option<Box<Transition>>,
 }
 
 /// What an action does, besides taking away the message that it delivers.
+#[derive(Clone)]
 struct Effects {
     parts: Box<[(Part, ValueId)]>,
     sent: Box<[InFlightMessage]>,
@@ -50,17 +52,34 @@ impl BaseAndTime {
     }
 }
 
-/// Takes the steps of one world, which nothing else may change but for its messages in flight.
+/// A handle of the values of one part.
+#[derive(Clone, Default)]
+struct Values(SharedMap<Component>);
+
+impl Values {
+    fn intern(&mut self, content: Component) -> ValueId {
+        ValueId::from_word(self.0.intern(content, || ()) as u32)
+    }
+
+    #[inline]
+    fn value(&self, id: ValueId) -> &Component {
+        self.0.key(id.word() as usize)
+    }
+}
+
+/// Takes the steps of one world, which nothing else may change but for its messages in flight. A
+/// clone is for another thread, and shares the values and the steps.
+#[derive(Clone)]
 pub struct CachedSteps {
     /// The values of each part, and the id of the one that the world has.
-    values: Vec<Table<Component, ValueId>>,
+    values: Vec<Values>,
     parts: Vec<ValueId>,
     /// The query of each is its subject, with the values that it mostly reads.
     deliveries: ReadSetCache<(NodeId, NodeId, Msg, BaseAndTime), Deliveries>,
     firings: ReadSetCache<(NodeId, BaseAndTime), Box<[Transition]>>,
     effects: ReadSetCache<(ActionKey, BaseAndTime), Effects>,
     /// The actions that are more than their event.
-    detailed: Table<Transition>,
+    detailed: SharedMap<Transition>,
     /// For each part, its value after one tick. `later` has its value after a given number of
     /// ticks.
     next: Vec<Memo<ValueId, ValueId>>,
@@ -68,18 +87,27 @@ pub struct CachedSteps {
 }
 
 impl CachedSteps {
-    pub fn new(world: &World) -> CachedSteps {
-        let parts = Part::all(world.system.instance.nodes()).count();
+    pub fn new(nodes: u8) -> CachedSteps {
+        let parts = Part::all(nodes).count();
         CachedSteps {
-            values: (0..parts).map(|_| Table::default()).collect(),
+            values: (0..parts).map(|_| Values::default()).collect(),
             parts: vec![ValueId::NONE; parts],
             deliveries: ReadSetCache::default(),
             firings: ReadSetCache::default(),
             effects: ReadSetCache::default(),
-            detailed: Table::default(),
+            detailed: SharedMap::default(),
             next: vec![Memo::default(); parts],
             later: DigestMap::default(),
         }
+    }
+
+    /// Makes the look-ups faster for what other threads have added.
+    pub fn refresh(&mut self) {
+        self.values.iter_mut().for_each(|values| values.0.refresh());
+        self.deliveries.refresh();
+        self.firings.refresh();
+        self.effects.refresh();
+        self.detailed.refresh();
     }
 
     /// The ids of the world's parts.
@@ -167,8 +195,8 @@ impl Interpreter for CachedSteps {
         let subject = if action.is_plain() {
             ActionKey::Plain(action.kind)
         } else {
-            let known = detailed.get(action);
-            ActionKey::Detailed(known.unwrap_or_else(|| detailed.intern(action.clone())))
+            let known = detailed.number(action);
+            ActionKey::Detailed(known.unwrap_or_else(|| detailed.insert(action.clone(), ())) as u32)
         };
         let effects = effects.get((subject, BaseAndTime::at(base, parts)), parts, || {
             let mut next = isolated(world, delivered);
