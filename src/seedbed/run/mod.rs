@@ -32,6 +32,7 @@ mod shrink;
 mod simulate;
 mod simulate_report;
 mod suspicion;
+mod try_schedule;
 mod vacuity;
 #[cfg(feature = "cli")]
 mod wording;

@@ -1,14 +1,12 @@
 //! A long breadth-first search that also tries seeds and the search by novelty, which reach deep
 //! bugs sooner, and a search for runs that miss a goal, which needs no finite state space.
 //!
-//! The tries run between two levels, on the thread of the search, and their budgets are counted in
-//! transitions. The levels are the same with any number of threads, and so the result is, too.
+//! The budgets of the tries are counted in transitions, and `try_schedule` says when they run.
 
-use std::cell::RefCell;
 use std::sync::Arc;
 
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, CheckOutcome, Search, Stop, model_check_watched};
+use crate::check::{CheckOptions, CheckOutcome, Search, Stop, Watch, model_check_watched};
 use crate::process;
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Campaign, Effort, Scheduler};
@@ -22,12 +20,7 @@ use super::novelty::{Novelty, Start};
 use super::novelty_summary::NoveltySummary;
 use super::runner::Runner;
 use super::suspicion::SuspectedLivelock;
-
-/// The number of transitions from which a search counts as long. They take about a second.
-const LONG: u64 = 1_000_000;
-
-/// The tries between the levels get `1 / SHARE` of the search's work.
-const SHARE: u64 = 10;
+use super::try_schedule;
 
 /// How many transitions of a breadth-first search take as long as one of the search by novelty, or
 /// as one event of a seed. Both are rounded up.
@@ -68,9 +61,6 @@ struct Tries<'a> {
     scenario: &'a AnyScenario,
     start: Start<'a>,
     bytes_max: Option<u64>,
-    /// The work of the breadth-first searches so far, and their work at the last try.
-    searched: u64,
-    searched_before: u64,
     next_seed: u64,
     /// The searches by novelty so far. Their number is the seed of the next one.
     novelty: Option<NoveltySummary>,
@@ -94,13 +84,23 @@ impl AnyScenario {
         if options.search != Search::Compact {
             return self.model_check_from(start.0, start.1, options);
         }
-        let tries = RefCell::new(Tries::new(self, start, options));
-        let watch = |transitions: usize| tries.borrow_mut().after_level(transitions as u64);
-        let engine = |instance: &Arc<Instance>, options| {
-            model_check_watched(instance, options, scale, &watch)
+        let search = |watch: Watch<'_>| {
+            let engine = |instance: &Arc<Instance>, options| {
+                model_check_watched(instance, options, scale, watch)
+            };
+            self.model_check_by((&engine, scale), start, options)
         };
-        let report = self.model_check_by((&engine, scale), start, options)?;
-        Ok(tries.into_inner().conclude(report))
+        let mut tries = Tries::new(self, start, options);
+        let make_try = &mut |work| tries.make(work);
+        // A search with processes or files can't be repeated, and one with a deadline may not end.
+        let can_repeat = scale.is_none() && process::time_left().is_none();
+        let (report, searched) =
+            if (2..process::threads_max()).contains(&options.threads) && can_repeat {
+                try_schedule::beside_levels(&search, make_try)
+            } else {
+                try_schedule::between_levels(&search, make_try)
+            };
+        Ok(tries.conclude(report?, searched))
     }
 
     /// The report of a breadth-first search, with the violation in the run of a try.
@@ -132,8 +132,6 @@ impl<'a> Tries<'a> {
             scenario,
             start,
             bytes_max: options.bytes_max,
-            searched: 0,
-            searched_before: 0,
             next_seed: 0,
             novelty: None,
             find: None,
@@ -141,24 +139,19 @@ impl<'a> Tries<'a> {
         }
     }
 
-    /// Counts the transitions of a level, and makes a try each time that the search has doubled.
-    /// Returns whether a try has found a violation.
-    fn after_level(&mut self, transitions: u64) -> bool {
-        self.searched += transitions;
-        if self.find.is_none() && self.searched >= LONG.max(2 * self.searched_before) {
-            let new = self.searched - std::mem::replace(&mut self.searched_before, self.searched);
-            self.spend(new / SHARE);
-            self.seek_missed_goal(new / SHARE);
-        }
+    /// Makes one try with this much work, and returns whether it has found a violation.
+    fn make(&mut self, work: u64) -> bool {
+        self.spend(work);
+        self.seek_missed_goal(work);
         self.find.is_some()
     }
 
     /// The report of the check, after a last try if the search has ended without a verdict.
-    fn conclude(mut self, mut report: Report) -> Report {
+    fn conclude(mut self, mut report: Report, searched: u64) -> Report {
         let Some(stop) = report.verdict.stop() else { return report };
         // The transitions of the level at which a limit has stopped the search are not counted.
         let limit = if let Stop::MaxStates(limit) = stop { *limit } else { 0 };
-        let searched = self.searched.max(report.transitions.max(limit) as u64);
+        let searched = searched.max(report.transitions.max(limit) as u64);
         if is_nondeterminism(stop) {
             return report;
         } else if self.find.is_none() && has_given_up(stop) {
@@ -189,7 +182,7 @@ impl<'a> Tries<'a> {
         }
     }
 
-    /// Makes one try with this much work.
+    /// Spends this much work on seeds and on the search by novelty.
     fn spend(&mut self, work: u64) {
         let world = self.scenario.instantiate(self.start.0);
         let for_seeds = if self.can_simulate(&world) { work / SEEDS_SHARE } else { 0 };
