@@ -90,3 +90,12 @@ fn no_reduction_hides_a_fault_that_only_spends_its_budget() {
     let paused = lossy(Sends::Once).pauses(1).in_the_end("no pause", |it| it.left.pauses > 0);
     assert_verdict(paused, "violated");
 }
+
+#[test]
+fn a_condition_may_panic_with_budgets_that_its_run_does_not_have() {
+    let scenario = lossy(Sends::Once).in_the_end(AGREE, |system| {
+        assert!(system.left.losses == 1 || !system.nodes().all(|it| it.0));
+        true
+    });
+    assert_verdict(scenario, "holds");
+}

@@ -111,3 +111,79 @@ fn a_run_that_is_cut_off_before_its_goal_neither_fails_nor_passes() {
     assert_says(&logging.simulate(0..2), &["is vacuous", "cut off before its goal"]);
     logging.liveness_view(|_| ()).violates(DONE).simulate(0..1).assert_violated(DONE);
 }
+
+#[test]
+fn only_a_goal_that_reads_a_clock_is_skipped() {
+    let timed = workers().nodes(1).clocks(Clocks::Perfect).horizon(100);
+    let reading = timed.clone().always("early", |it| it.clock(NodeId(0)) < 1 << 30);
+    reading.eventually(DONE, has_taken(STEPS + 1)).simulate(0..1).assert_violated(DONE);
+    let between_events = timed.eventually(DONE, |it| it.clock(NodeId(0)) == 4);
+    assert_says(&between_events.simulate(0..1), &["is vacuous"]);
+}
+
+/// What a [`Waiter`] does until it is done.
+#[derive(Clone, Copy, Debug)]
+enum WaitsFor {
+    /// Its timer counts down.
+    Zero,
+    /// It draws from ever more values, until it gets a high one.
+    HighValue,
+    /// It would draw one of very many values if its second, long timer fired.
+    OneStep,
+    /// It panics soon after the end of a seed.
+    Panic,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Waiter {
+    attempts: u32,
+    is_done: bool,
+}
+
+impl Protocol for Waiter {
+    types!(Config = WaitsFor, Timer = u32);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        ctx.arm(50_000, 1);
+        if let WaitsFor::OneStep = ctx.config {
+            ctx.arm(0, 1_000);
+        }
+        Waiter::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let Fired(left) = input else { return };
+        self.attempts += 1;
+        let (next, is_done) = match ctx.config {
+            WaitsFor::Zero => (left - 1, left == 1),
+            WaitsFor::HighValue => (left, ctx.choose(1 + self.attempts / 50) >= 8),
+            WaitsFor::OneStep => (left, left > 0 || ctx.choose(1 << 30) > 0),
+            WaitsFor::Panic if self.attempts == 300 => panic!("it gives up"),
+            WaitsFor::Panic => (left, false),
+        };
+        self.is_done = is_done;
+        if is_done { ctx.disarm(0) } else { ctx.arm(next, 1) }
+    }
+}
+
+fn waiter(waits: WaitsFor) -> Scenario<Waiter> {
+    let waiter = Scenario::<Waiter>::with_config(waits).nodes(1).liveness_view(|_| ());
+    waiter.fair_choices(|_| true).eventually(DONE, |it| it.nodes().all(|node| node.is_done))
+}
+
+#[test]
+fn a_countdown_or_a_growing_choice_is_no_violation() {
+    for waits in [WaitsFor::Zero, WaitsFor::HighValue] {
+        assert_says(&checked_up_to(&waiter(waits), 20), &["is incomplete"]);
+    }
+}
+
+#[test]
+fn a_wide_choice_that_no_seed_makes_is_not_listed_either() {
+    waiter(WaitsFor::OneStep).simulate(0..3).assert_holds();
+}
+
+#[test]
+fn a_panic_after_the_end_of_a_seed_leaves_it_undecided() {
+    assert_says(&waiter(WaitsFor::Panic).simulate(0..1), &["is incomplete", "after the end"]);
+}

@@ -214,6 +214,7 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
         fn means_unknown(op: Op, ret: Ret) -> bool;
         fn holds(property: usize, system: &System) -> bool;
         fn is_owed(property: usize, system: &System) -> bool;
+        fn goal_reads_clock(property: usize, system: &System) -> bool;
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
         fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
         fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;

@@ -314,6 +314,10 @@ impl Machine for Interned {
         self.ask(Condition::Holds(property), system)
     }
 
+    fn goal_reads_clock(&self, property: usize, system: &System) -> bool {
+        self.evaluate(Condition::Holds(property), &system.for_properties()).has_read_clock
+    }
+
     fn is_owed(&self, property: usize, system: &System) -> bool {
         self.ask(Condition::IsOwed(property), system)
     }

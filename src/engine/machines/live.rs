@@ -17,7 +17,7 @@ use crate::world::{
 };
 use crate::{delegate, released_steps};
 
-use super::handlers::{Condition, Interning, LiveNodes, LiveState, NodeState, Step};
+use super::handlers::{Condition, Evaluation, Interning, LiveNodes, LiveState, NodeState, Step};
 use super::interned::Interned;
 use super::table::Erased;
 
@@ -72,7 +72,7 @@ impl Live {
         }
     }
 
-    fn ask(&self, condition: Condition, system: &System) -> bool {
+    fn ask(&self, condition: Condition, system: &System) -> Evaluation {
         let (nodes, system) = (&**self.nodes.borrow(), &*system.for_properties());
         let states = |node, _| nodes.state(node).map(|state| state as &dyn Any);
         let monitors = &**self.monitors.borrow();
@@ -82,7 +82,7 @@ impl Live {
             self.inner.clock.read();
             self.judges_by_clock.set(true);
         }
-        result.is_true
+        result
     }
 }
 
@@ -173,11 +173,15 @@ impl Machine for Live {
     }
 
     fn holds(&self, property: usize, system: &System) -> bool {
-        self.ask(Condition::Holds(property), system)
+        self.ask(Condition::Holds(property), system).is_true
+    }
+
+    fn goal_reads_clock(&self, property: usize, system: &System) -> bool {
+        self.judges_by_clock.get() && self.ask(Condition::Holds(property), system).has_read_clock
     }
 
     fn is_owed(&self, property: usize, system: &System) -> bool {
-        self.ask(Condition::IsOwed(property), system)
+        self.ask(Condition::IsOwed(property), system).is_true
     }
 
     fn show(&self, sort: Sort, n: u32) -> String {

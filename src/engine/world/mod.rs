@@ -56,10 +56,10 @@ pub use base::{
     repeated, timelock, with_answers,
 };
 pub(crate) use base::{DigestSet, Random};
+pub(crate) use liveness::Outlook;
 pub use liveness::{GrowingNumber, Growth};
 #[doc(hidden)]
 pub use liveness::{Lasso, Recurrence};
-pub(crate) use liveness::{Outlook, has_wide_choice};
 #[doc(hidden)]
 pub use properties::{AtQuiescence, Evaluator, RunEvidence, no_time_passed};
 pub use properties::{Evaluations, PropertyEvidence, Unit};

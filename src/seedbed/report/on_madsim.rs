@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::run::{Runner, Unsupported};
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;
+use crate::world::CALLS_RETURN;
 
 /// How many seeds it takes on madsim to find the expected violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +50,7 @@ impl OnMadsim {
         let why_not = || {
             let instance = scenario.instance(&scenario.large);
             let is_endless = instance.liveness().any(|(_, name, _)| name == expected);
-            why_not(is_endless, simulated)
+            why_not(expected, is_endless, simulated)
         };
         let why_not = first_failing_seed.is_none().then(why_not);
         Ok(Some(OnMadsim { seeds, first_failing_seed, why_not }))
@@ -57,9 +58,10 @@ impl OnMadsim {
 }
 
 /// The reason why no seed shows a violation. The simulator has the same faults and delays.
-fn why_not(is_endless: bool, (failed, seeds): (usize, &str)) -> String {
+fn why_not(property: &str, is_endless: bool, (failed, seeds): (usize, &str)) -> String {
     match failed {
         0 if is_endless => "only an infinite run shows it".to_owned(),
+        _ if is_endless && property != CALLS_RETURN => "it tests no liveness".to_owned(),
         0 => format!("the simulator's seeds {seeds} do not show it either"),
         _ => format!("it is rare: {failed} of the simulator's seeds {seeds} show it"),
     }

@@ -355,8 +355,9 @@ impl SimulationReport {
         };
         let faulty = counted(self.faulty, "run");
         writeln!(f, "  faults happened in {faulty}{mattered}: {}", self.counted_faults())?;
+        let verb = if self.runner == Runner::Madsim { "checked" } else { "proved" };
         for liveness in &self.liveness {
-            writeln!(f, "  not proved, since the runs are finite: {liveness}")?;
+            writeln!(f, "  not {verb}, since the runs are finite: {liveness}")?;
         }
         if let Some(reason) = &self.cut_short {
             writeln!(f, "  incomplete: {reason}")?;

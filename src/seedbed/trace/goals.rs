@@ -17,15 +17,14 @@ fn split(path: &Path) -> (Vec<&World>, Vec<Transition>) {
 }
 
 /// The further steps with which a seed's run through these worlds violates a property.
-pub(super) fn missed_after(worlds: &[&World], steps: &[Transition], name: &str) -> Option<Lasso> {
+pub(super) fn missed_after(worlds: &[&World], name: &str) -> Option<Lasso> {
     let last = worlds.last()?;
-    goals_after(worlds, name).into_iter().find_map(|goal| goal.violated_after(steps, last))
+    goals_after(worlds, name).into_iter().find_map(|goal| goal.violated_after(last))
 }
 
 /// The result of [`missed_after`] for a path.
 pub(crate) fn missed_after_path(path: &Path, name: &str) -> Option<Lasso> {
-    let (worlds, steps) = split(path);
-    missed_after(&worlds, &steps, name)
+    missed_after(&split(path).0, name)
 }
 
 /// The violation of a property by a path whose steps after a `stem` are a cycle of views.

@@ -447,7 +447,7 @@ impl<'a> Shrinker<'a> {
             None if self.search.bug.may_show_at_rest() => self.evaluator.at_rest(end)?,
             None => {
                 let worlds = Vec::from_iter(self.states[..shared].iter().chain(&states));
-                goals::missed_after(&worlds, &actions, property)?.violation(property)
+                goals::missed_after(&worlds, property)?.violation(property)
             }
         };
         let is_real = !self.search.worlds.work.is_exceeded();

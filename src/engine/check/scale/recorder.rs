@@ -218,6 +218,7 @@ impl Machine for Recorder {
         fn breaks(me: Running, system: &System) -> Option<(usize, Option<NodeId>)>;
         fn holds(property: usize, system: &System) -> bool;
         fn is_owed(property: usize, system: &System) -> bool;
+        fn goal_reads_clock(property: usize, system: &System) -> bool;
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
         fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
         fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;

@@ -1,9 +1,7 @@
 //! The liveness properties in a run: which goals are open at its end, and what becomes of them.
 
 use crate::world::refine::refined_path;
-use crate::world::{
-    CALLS_RETURN, Goal, Instance, Lasso, Outlook, Recurrence, Skip, World, has_wide_choice,
-};
+use crate::world::{CALLS_RETURN, Goal, Instance, Lasso, Outlook, Recurrence, Skip, World};
 
 use super::{SEEDS_IN_FULL, Simulator, is_audited};
 
@@ -48,7 +46,10 @@ impl Simulator {
         let disturbances = self.disturbances();
         for Followed { goal, open_at } in &mut self.goals {
             goal.observe(&*self.machine, &self.system);
-            if goal.is_open && open_at.is_none_or(|(_, before)| before != disturbances) {
+            if goal.is_open
+                && !goal.reads_clock
+                && open_at.is_none_or(|(_, before)| before != disturbances)
+            {
                 *open_at = Some((self.run.log.len(), disturbances));
             }
         }
@@ -69,10 +70,7 @@ impl Simulator {
     }
 
     fn judge_goal(&mut self, goal: Goal) {
-        // A condition on a clock may have been true between two events.
-        let is_known = goal.is_persistence || !self.machine.judges_by_clock();
-        let can_follow =
-            is_known && goal.can_follow(&self.instance, &mut self.run.log.transitions());
+        let can_follow = goal.can_follow(&self.instance);
         let last = can_follow.then(|| self.queue.world(&*self.machine, &self.system));
         let why = match last.map(|last| (goal.outlook(&last), last)) {
             Some((Outlook::Reached, _)) => return,
@@ -82,20 +80,23 @@ impl Simulator {
             Some((Outlook::Missed(lasso), last)) => {
                 return self.note_missed(goal, &lasso, &last, None);
             }
+            Some((Outlook::Fails(why), _)) => return self.note_undecided(goal, why),
             Some((Outlook::Undecided(why), _)) => why,
-            None if is_known && self.is_over && !goal.is_persistence => {
+            None if !goal.reads_clock && self.is_over && !goal.is_persistence => {
                 let end = Lasso { actions: Vec::new(), cycle: None, recurrence: Recurrence::Exact };
                 return self.run.finding = Some(end.violation(goal.name));
             }
             None => "node states can't be compared",
         };
         if goal.is_persistence {
-            self.run
-                .undecided
-                .get_or_insert_with(|| format!("\"{}\" is undecided: {why}", goal.name));
+            self.note_undecided(goal, why);
         } else if !self.run.skipped.contains(&(goal.name, Skip::OpenGoal)) {
             self.run.skipped.push((goal.name, Skip::OpenGoal));
         }
+    }
+
+    fn note_undecided(&mut self, goal: Goal, why: &str) {
+        self.run.undecided.get_or_insert_with(|| format!("\"{}\" is undecided: {why}", goal.name));
     }
 
     /// Searches other schedules from the first state with an open goal after the last fault and
@@ -109,8 +110,6 @@ impl Simulator {
             if self.run.finding.is_some()
                 || self.run.undecided.is_some()
                 || !searches(&self.instance, self.run.seed)
-                || self.machine.judges_by_clock()
-                || has_wide_choice(&mut self.run.log.transitions())
             {
                 return;
             }
@@ -118,7 +117,8 @@ impl Simulator {
             let before =
                 Vec::from_iter(before.map(|it| it.moved(&*self.machine, &*self.instance.machine)));
             if let Ok(refined) = refined_path(&self.instance, &before)
-                && let Some(lasso) = (Goal { is_open: true, ..goal }).missed_near(&refined.world)
+                && let Some(lasso) =
+                    (Goal { is_open: true, reads_clock: false, ..goal }).missed_near(&refined.world)
             {
                 self.note_missed(goal, &lasso, &refined.world, Some(refined.path.len() - 1));
                 if lasso.is_violation() {

@@ -90,6 +90,15 @@ impl fmt::Display for Growth {
     }
 }
 
+/// Whether a number in a message or a timer falls in both halves of the repetitions. No view can
+/// show such a countdown, and it is bound to end.
+pub(super) fn counts_down(worlds: &[World]) -> bool {
+    let [first, middle, last] =
+        [0, worlds.len() / 2, worlds.len() - 1].map(|n| pending_values(&worlds[n]));
+    let later = grown(&last, &middle);
+    grown(&middle, &first).iter().any(|it| later.iter().any(|other| other.place == it.place))
+}
+
 /// The text of a value, and where it is.
 struct Placed {
     place: String,

@@ -23,8 +23,8 @@ pub use lasso::{Lasso, Recurrence};
 use crate::world::base::panics::catch;
 use crate::world::quiescence::Continuation;
 use crate::world::settings::Ignored;
-use crate::world::state::{Goal, World};
-use crate::world::step::{Transition, TransitionKind};
+use crate::world::state::{Goal, World, with_choices_up_to};
+use crate::world::step::Transition;
 use crate::world::system::Instance;
 
 use path::Path;
@@ -37,8 +37,7 @@ const NEARBY_TRANSITIONS: usize = 150;
 /// The number of steps of the fair rounds in which a cycle of shapes is sought.
 const CONTINUED_STEPS_MAX: usize = 2_000;
 
-/// A run is not continued if one of its steps has more lists of choices, because the fair rounds
-/// and the search list them all.
+/// The most lists of choices of one step that are listed after a seed's run.
 const OUTCOMES_MAX: u32 = 64;
 
 /// What the fair rounds after a run show about a goal.
@@ -49,6 +48,8 @@ pub enum Outlook {
     HoldsSoFar,
     /// The run misses the goal, or seems to.
     Missed(Lasso),
+    /// Something else goes wrong, which this sentence says.
+    Fails(&'static str),
     /// Nothing is known, for this reason.
     Undecided(&'static str),
 }
@@ -63,9 +64,18 @@ impl Goal {
                 Outlook::Missed(Lasso { actions, cycle, recurrence: Recurrence::Exact })
             }
             Continuation::Endless(actions) => self.outlook_of_endless(last, actions),
+            Continuation::Broken => {
+                Outlook::Fails("a step after the end of the run violates a property")
+            }
             Continuation::Undecided(reason) => Outlook::Undecided(reason),
         };
-        catch(outlook).unwrap_or(Outlook::Undecided("its goal panics after the end of the run"))
+        // A goal that has to persist must do so with each choice.
+        let outcomes_max = if self.is_persistence { u32::MAX } else { OUTCOMES_MAX };
+        match catch(|| with_choices_up_to(outcomes_max, outlook)) {
+            Ok(Err(Outlook::Missed(_))) => Outlook::Undecided("a step has too many choices"),
+            Ok(Ok(outlook) | Err(outlook)) => outlook,
+            Err(_) => Outlook::Fails("its goal panics after the end of the run"),
+        }
     }
 
     /// Repeats the cycles of shapes or views in a run from a world.
@@ -91,14 +101,15 @@ impl Goal {
         let instance = &world.system.instance;
         let search = || {
             let mut search = Search::new(instance, Choices::AllFair, 0);
-            search.depth_first(world, self, NEARBY_TRANSITIONS, usize::MAX)
+            let search = || search.depth_first(world, self, NEARBY_TRANSITIONS, usize::MAX);
+            with_choices_up_to(OUTCOMES_MAX, search).ok()?
         };
         (self.is_open && instance.has_searchable_schedules()).then(|| catch(search).ok()?)?
     }
 
-    /// The violation that a seed finds after a run with these actions and this last world.
-    pub fn violated_after(self, actions: &[Transition], last: &World) -> Option<Lasso> {
-        if !self.can_follow(&last.system.instance, &mut actions.iter().cloned()) {
+    /// The violation that a seed finds after a run with this last world.
+    pub fn violated_after(self, last: &World) -> Option<Lasso> {
+        if !self.can_follow(&last.system.instance) {
             return None;
         }
         match self.outlook(last) {
@@ -107,15 +118,12 @@ impl Goal {
         }
     }
 
-    /// Whether a run with these actions is continued for this goal.
-    pub(crate) fn can_follow(
-        self,
-        instance: &Instance,
-        actions: &mut dyn Iterator<Item = Transition>,
-    ) -> bool {
+    /// Whether a run is continued for this goal.
+    pub(crate) fn can_follow(self, instance: &Instance) -> bool {
         self.is_condition()
             && instance.machine.keeps_states()
-            && (self.is_persistence || instance.checks_all_runs() && !has_wide_choice(actions))
+            && !self.reads_clock
+            && (self.is_persistence || instance.checks_all_runs())
     }
 
     /// Searches the runs from some worlds, with faults, for about this many transitions. Each world
@@ -138,13 +146,6 @@ impl Goal {
         let mut repeater = Repeater::new(&first.system.instance, Choices::AsDeclared);
         catch(|| repeater.lasso(first, self, cycle)).ok()?.filter(Lasso::is_violation)
     }
-}
-
-/// Whether some action shows that its step has too many lists of choices.
-pub(crate) fn has_wide_choice(actions: &mut dyn Iterator<Item = Transition>) -> bool {
-    let lists = |it: Transition| it.choices.iter().fold(1, |all, it| (it + 1).saturating_mul(all));
-    // The start is never taken again.
-    actions.filter(|it| it.kind != TransitionKind::Start).any(|action| lists(action) > OUTCOMES_MAX)
 }
 
 impl Instance {

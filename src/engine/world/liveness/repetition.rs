@@ -6,11 +6,11 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::world::base::digest_of;
-use crate::world::state::{Draws, Goal, Offer, World};
+use crate::world::state::{Draws, Goal, Offer, World, with_choices_up_to};
 use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::Instance;
 
-use super::growth::Growth;
+use super::growth::{Growth, counts_down};
 use super::lasso::{Lasso, Recurrence};
 use super::shapes::{Keys, Shapes};
 
@@ -103,8 +103,12 @@ impl Repeater {
                 recurrence: Recurrence::Exact,
             });
         }
+        // A choice may have got more values meanwhile, as that of a backoff does.
+        if self.omits_outcome(earlier.last()?, &actions[actions.len() - cycle.len()..]) {
+            return None;
+        }
         let growth = Growth::of(&worlds);
-        let recurrence = match period_of_views(&keys) {
+        let recurrence = match period_of_views(&keys).filter(|_| !counts_down(&worlds)) {
             Some((0, 1)) => Recurrence::View(growth),
             // A replay repeats only the cycle that it is given, so that one must do by itself.
             Some((begin, period))
@@ -182,7 +186,7 @@ impl Repeater {
                 self.choices == Choices::AllFair || first.system.instance.has_fair_choices(event);
             is_fair.then(|| self.shapes.of_event(event).digest)
         };
-        first.omitted_outcome(cycle, class).is_some()
+        with_choices_up_to(STEPS as u32, || first.omitted_outcome(cycle, class)) != Ok(None)
     }
 
     fn patterns<'a>(&mut self, first: &World, cycle: &'a [Transition]) -> Option<Vec<Pattern<'a>>> {

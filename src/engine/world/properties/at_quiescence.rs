@@ -114,7 +114,10 @@ impl Evaluator {
             let mut spent = world.clone();
             spent.system.set_budgets(Budgets::default());
             let result = self.rest(&spent);
-            if !self.instance.depends_on_budgets() {
+            // A condition that panics has no result that could show its dependence.
+            let has_panicked =
+                matches!(&result, AtQuiescence::Breaks(Finding { cause: Cause::Panic { .. }, .. }));
+            if !has_panicked && !self.instance.depends_on_budgets() {
                 return result;
             }
         }

@@ -28,6 +28,8 @@ pub enum Continuation {
     },
     /// The run has no cycle, and the goal is false in its second half. These are its actions.
     Endless(Vec<Transition>),
+    /// A step of the run violates a safety property.
+    Broken,
     /// Nothing is known, for this reason.
     Undecided(&'static str),
 }
@@ -109,9 +111,7 @@ impl World {
             if run.interpreter.has_reached_goal() {
                 return Continuation::Holds;
             } else if system.broken.is_some() {
-                return Continuation::Undecided(
-                    "a step after the end of the run violates a property",
-                );
+                return Continuation::Broken;
             } else if system.may_call() || system.has_final_calls_left() {
                 return Continuation::Undecided("the clients are not done");
             }
@@ -123,6 +123,8 @@ impl World {
             {
                 if !run.interpreter.was_false_since(*stem) {
                     return Continuation::Holds;
+                } else if run.interpreter.goal.reads_clock {
+                    break;
                 } else if !earlier.is_fair_to_choices(&actions[*stem..]) {
                     return Continuation::Undecided("the rounds omit an outcome of a fair choice");
                 }
@@ -145,6 +147,8 @@ impl World {
         }
         if run.interpreter.has_reached_goal() {
             Continuation::Holds
+        } else if run.interpreter.goal.reads_clock {
+            Continuation::Undecided("its goal reads a clock")
         } else if run.interpreter.was_false_since(second_half) {
             Continuation::Endless(run.interpreter.actions)
         } else {

@@ -18,6 +18,8 @@ pub struct Goal {
     /// Whether the run has yet to reach the goal. For `eventually_always`, whether the goal is
     /// false in the last state.
     pub is_open: bool,
+    /// Whether the open goal has read a clock, and so may have been reached between two events.
+    pub(crate) reads_clock: bool,
 }
 
 impl Goal {
@@ -31,6 +33,7 @@ impl Goal {
             liveness,
             is_persistence: instance.is_persistence(index),
             is_open: liveness != Liveness::LeadsTo,
+            reads_clock: false,
         })
     }
 
@@ -55,6 +58,10 @@ impl Goal {
             || self.is_persistence
             || self.liveness == Liveness::LeadsTo && machine.is_owed(self.index, system);
         self.is_open = is_triggered && !machine.holds(self.index, system);
+        self.reads_clock = self.is_open
+            && !self.is_persistence
+            && (self.reads_clock
+                || system.instance.timed() && machine.goal_reads_clock(self.index, system));
     }
 
     /// Whether a run that repeats some states for ever violates the property, given for each of

@@ -18,6 +18,7 @@ mod pending;
 mod probe;
 mod symmetry;
 mod topic;
+mod wide_choices;
 
 pub use components::{Calls, Component, Ghosts, Place};
 pub(crate) use enabled::stays_behind;
@@ -31,3 +32,4 @@ pub use offers::{Draws, Offer};
 pub use pending::{Armed, InFlightMessage, PendingState};
 pub(crate) use probe::Probe;
 pub use topic::Topic;
+pub(crate) use wide_choices::with_choices_up_to;

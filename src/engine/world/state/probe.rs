@@ -8,6 +8,7 @@ use crate::world::step::{EffectSink, Input, StepContext, StepEffect, next_choice
 use crate::world::system::Part;
 
 use super::global_state::World;
+use super::wide_choices::are_listed;
 
 /// The result of a step that is not taken.
 pub(crate) struct Probe {
@@ -46,7 +47,8 @@ impl World {
         let mut next = Some(Vec::new());
         std::iter::from_fn(move || {
             let probe = self.probe(me, input, next.take()?, faults);
-            next = next_choices(&probe.taken, &probe.arities);
+            next =
+                next_choices(&probe.taken, &probe.arities).filter(|_| are_listed(&probe.arities));
             Some(probe)
         })
     }

@@ -37,6 +37,7 @@ macro_rules! forward_queries {
             fn breaks(me: Running, system: &System) -> Option<(usize, Option<NodeId>)>;
             fn holds(property: usize, system: &System) -> bool;
             fn is_owed(property: usize, system: &System) -> bool;
+            fn goal_reads_clock(property: usize, system: &System) -> bool;
             fn is_rare(timer: Timer) -> bool;
             fn means_unknown(op: $crate::world::Op, ret: $crate::world::Ret) -> bool;
             fn judge(property: usize, history: &Record) -> HistoryVerdict;

@@ -183,6 +183,12 @@ pub trait Machine {
     /// Whether this state triggers a leads-to property.
     fn is_owed(&self, property: usize, system: &System) -> bool;
 
+    /// Whether the goal of a liveness property may read a clock in this state.
+    #[doc(hidden)]
+    fn goal_reads_clock(&self, _property: usize, _system: &System) -> bool {
+        true
+    }
+
     /// Whether the scenario calls this timer rare: it need not fire, and there is a budget for it.
     fn is_rare(&self, timer: Timer) -> bool;
 
