@@ -274,8 +274,7 @@ impl<'a> Records<'a> {
         }
         for (place, value) in reads.values.into_iter().filter(|_| reads.have_values) {
             calls.all[place].result = value;
-            let note = "Reads have no `result`, so their `value` is used as the result.";
-            calls.notes.add(note, calls.all[place].line);
+            calls.notes.add(advice::VALUE_IS_RESULT, calls.all[place].line);
         }
         Ok(())
     }

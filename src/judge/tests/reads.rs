@@ -68,3 +68,35 @@ fn a_value_under_another_name_is_not_taken_for_omitted() {
     advised(history("val"), "register", "result=output.val").assert_says("register", &[": holds"]);
     history("body").assert_says("register", &["refused: history:1", "`output.body`"]);
 }
+
+#[test]
+fn a_value_beside_an_output_is_not_lost() {
+    let put = "'op':'put','key':'x','value':'a'";
+    let get = |field: &str| format!("'op':'get','key':'x',{field},'output':{{'status':'ok'}}");
+    records(&[&get("'value':'zzz'")]).assert_says("kv", &[": violated", "!found nothing"]);
+    records(&[&get("'value':null"), put, &get("'value':'a'")])
+        .assert_says("kv", &[": holds", "`value` is used as the result"]);
+    advised(records(&[&get("'ret':'zzz'")]), "kv", "result=ret").assert_says("kv", &[": violated"]);
+    records(&["'input':{'op':'get','key':'x','value':'a'},'output':{}", put])
+        .assert_says("kv", &[": holds", "found nothing"]);
+}
+
+#[test]
+fn reads_with_their_values_in_different_fields_are_refused() {
+    let history = |fields: &str| {
+        let first = format!("'op':'read',{fields}");
+        records(&[&first, "'op':'write','value':1", "'op':'read','output':{'value':1}"])
+    };
+    for (fields, path) in [
+        ("'output':{'val':7}", "`output.val`"),
+        ("'output':{'val':0}", "`output.val`"),
+        ("'output':{'data':{'n':7}}", "`output.data`"),
+        ("'output':{},'ret':7", "`ret`"),
+        ("'output':{},'value':7", "`value`"),
+    ] {
+        history(fields).assert_says("register", &["refused: history:1", path, "!--fields"]);
+    }
+    for unset in ["'output':{},'value':0", "'output':{'swapped':false}"] {
+        history(unset).assert_says("register", &[": holds", "found nothing"]);
+    }
+}

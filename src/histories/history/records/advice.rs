@@ -10,6 +10,9 @@ use super::roles::Role;
 use crate::history::edn::emit_str;
 use crate::history::field_names::{self, MOST_NAMED};
 
+pub(super) const VALUE_IS_RESULT: &str =
+    "Reads have no `result`, so their `value` is used as the result.";
+
 /// Warnings and notes, each with the first line that caused it.
 #[derive(Default)]
 pub(super) struct Notes(BTreeMap<String, usize>);
