@@ -100,3 +100,11 @@ fn reads_with_their_values_in_different_fields_are_refused() {
         history(unset).assert_says("register", &[": holds", "found nothing"]);
     }
 }
+
+#[test]
+fn an_expected_value_is_not_advised_as_the_result_after_a_lost_write() {
+    for initial in ["None", "0", "0.0", "-1", "False", "(nil)", "ErrNoKey", "missing", "empty"] {
+        table("", &["write,,,a,", &format!("read,,,a,{initial}")])
+            .assert_says("register", &[": violated", "differs from", "!result=value"]);
+    }
+}

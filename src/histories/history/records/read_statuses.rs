@@ -5,7 +5,7 @@ use super::columns::{Cell, Columns, Row};
 use super::order::{Record, is_written};
 use super::proposals::Cause;
 use super::roles::Role;
-use super::status_words::is_null;
+use super::status_words::{is_null, may_be_initial};
 use crate::history::edn::Form;
 use crate::history::field_names::{is_empty, is_zero, says_failure, says_missing, says_success};
 
@@ -119,7 +119,10 @@ impl ReadStatuses {
                 "reads have a `{value}` that differs from their `{result}`, and is ignored."
             );
             // The field may have the value that the test expected, with which every read is right.
-            if self.results.len() == 1 && !is_written(records, &|value| *value == self.results[0]) {
+            if let [only] = &self.results[..]
+                && !may_be_initial(only)
+                && !is_written(records, &|value| value == only)
+            {
                 let advice = columns.advise(Cause::IgnoredValue, Role::Result, value);
                 warning += &format!(" If `{result}` is a status, use {advice}.");
             }

@@ -6,6 +6,7 @@ use super::order::{Record, is_written};
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use crate::history::edn::Form;
+use crate::history::field_names::{is_empty, says_missing, truth};
 
 /// What recorders write in place of a read's value.
 const NOTHING_FOUND: [&str; 6] = ["empty", "none", "nil", "missing", "not_found", "notfound"];
@@ -29,6 +30,18 @@ fn is_among(value: &Form, words: &[&str]) -> bool {
 /// Whether a value is how some language prints the absence of a value.
 pub(super) fn is_null(value: &Form) -> bool {
     is_among(value, &["none", "nil", "null", "undefined", "nan"])
+}
+
+/// Whether a read may return this if no write has taken effect: a number, or a word for nothing.
+pub(super) fn may_be_initial(result: &Form) -> bool {
+    let Form::String(text) = result else { return true };
+    let word = Form::String(text.trim_matches(|letter: char| !letter.is_alphabetic()).to_owned());
+    is_empty(&word)
+        || is_null(&word)
+        || is_among(&word, &NOTHING_FOUND)
+        || is_among(&word, &["absent", "miss", "unset", "n/a", "na"])
+        || says_missing(&word)
+        || truth(&word) == Some(false)
 }
 
 impl StatusWords {
