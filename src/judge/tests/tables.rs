@@ -12,6 +12,8 @@ c1,put,x,b,,13,15
 c2,get,x,,a,16,17
 ";
 
+const TRIMMED: &str = "The spaces around keys and values are removed";
+
 #[test]
 fn every_way_to_save_a_table_gives_its_verdict() {
     let quoted = CSV.lines().map(|line| format!("\"{}\"\r\n", line.replace(',', "\",\"")));
@@ -41,7 +43,10 @@ fn every_way_to_save_a_table_gives_its_verdict() {
             let judged = Recording::of_files(&[(name, &text)]).judged("kv");
             let lines = Vec::from_iter(judged.models[0].core.iter().map(|call| call.line));
             assert_eq!((lines.len(), lines.last()), (3, Some(&Some(line))), "{text:?}\n{judged}");
-            assert_eq!(judged.notes.len(), 1, "only the names of the clients: {text:?}\n{judged}");
+            let is_padded = [", x", "x  ,", ",\tx"].iter().any(|key| text.contains(key));
+            assert_eq!(judged.to_string().contains(TRIMMED), is_padded, "{text:?}\n{judged}");
+            let others = judged.notes.len() - usize::from(is_padded);
+            assert_eq!(others, 1, "only the names of the clients: {text:?}\n{judged}");
         }
     }
 }
@@ -172,4 +177,49 @@ fn comments_between_rows_are_skipped() {
 fn spaces_that_may_be_data_are_kept_and_named() {
     Recording::of(&CSV.replace(",b,", ",a ,"))
         .assert_says("kv", &[": violated", "The spaces around"]);
+}
+
+#[test]
+fn spaces_in_the_header_do_not_trim_the_rows() {
+    let (header, rows) = CSV.split_once('\n').unwrap();
+    let rows = rows.replace(",a,", ",\"a \",").replace(",b,", ",a,");
+    let spaced = header.replace(',', ", ");
+    for header in [header.replace("end", " end"), format!("{spaced}\n{spaced}"), spaced] {
+        Recording::of(&format!("{header}\n{rows}"))
+            .assert_says("kv", &[": violated", "read as a part of it"]);
+    }
+}
+
+#[test]
+fn aligned_columns_are_padded() {
+    let aligned = |text: &str, is_left: bool| {
+        let cell = |(cell, width): (&str, usize)| {
+            if is_left { format!("{cell:<width$}") } else { format!("{cell:>width$}") }
+        };
+        let row = |row: &str| {
+            let cells = Vec::from_iter(row.split(',').zip([6, 3, 3, 5, 6, 5, 3]).map(cell));
+            format!("{}\n", cells.join(",").trim_end())
+        };
+        Recording::of(&String::from_iter(text.lines().map(row)))
+    };
+    for text in [CSV, &CSV.replace(",1", ",100001"), &CSV.replace('x', "é")] {
+        for is_left in [true, false] {
+            aligned(&text.replace(",,a", ",,b"), is_left).assert_says("kv", &[": holds", TRIMMED]);
+            aligned(text, is_left).assert_says("kv", &[": violated", "!never written"]);
+        }
+    }
+}
+
+#[test]
+fn a_call_that_begins_like_a_comment_is_never_skipped() {
+    let history = |row: &str| {
+        let header = CSV.lines().next().unwrap();
+        Recording::of(&format!("{header}\n0,put,x,a,,-9,-8\n0,put,x,b,,-7,-6\n{row}\n"))
+    };
+    for row in [r#"#1, "get", "x", , "a", "5", "6""#, "#1,get,x,,a,-5,6", "#1,get,x,,a,+5,+6"] {
+        history(row).assert_says("kv", &[": violated", "is read as a call"]);
+    }
+    for row in ["#1,get,x,,a,,6", "#1,GET,x,,a,noon,6", "#1,get,x,,a,-5", "#1,fetch,x,,a,.5,6"] {
+        history(row).assert_says("kv", &["refused: history:4"]);
+    }
 }

@@ -29,6 +29,18 @@ pub(super) fn is_spaced(row: &ByteRecord) -> bool {
     cells.peek().is_some() && cells.all(|cell| cell.starts_with(b" "))
 }
 
+/// Whether each cell of a row but the last is as wide as its name in the header. A cell without
+/// padding may be wider.
+pub(super) fn is_aligned(row: &ByteRecord, header: &ByteRecord) -> bool {
+    let width = |cell| String::from_utf8_lossy(cell).chars().count();
+    row.iter().zip(header).take(header.len() - 1).all(|(cell, name)| {
+        // Some programs count bytes. A cell with a delimiter has lost its quotes.
+        let quotes = if cell.iter().any(|byte| b",;".contains(byte)) { 2 } else { 0 };
+        let widths = [width(cell), cell.len(), width(cell) + quotes];
+        widths.contains(&width(name)) || !has_padding(cell) && cell.len() + quotes > name.len()
+    })
+}
+
 /// The text of a cell in a padded table. The parser leaves the quotes that follow a space.
 pub(super) fn unpadded(cell: &str) -> &str {
     let text = cell.trim();
@@ -88,6 +100,8 @@ pub(super) struct Remarks {
     pub marked_call: Option<usize>,
     /// A key or a value whose spaces are kept.
     pub spaces: Option<usize>,
+    /// A key or a value whose spaces are removed.
+    pub trimmed: Option<usize>,
 }
 
 impl Remarks {
@@ -97,6 +111,7 @@ impl Remarks {
             (self.comment, "Comments between the rows are skipped"),
             (self.marked_call, "Warning: a row that begins like a comment is read as a call"),
             (self.spaces, "The spaces around a key or a value are read as a part of it"),
+            (self.trimmed, "The spaces around keys and values are removed"),
         ];
         all.into_iter().filter_map(|(line, note)| Some(format!("{note}, first on line {}.", line?)))
     }

@@ -14,10 +14,13 @@ use csv::ByteRecord;
 
 use super::columns::{Cell, Column, Columns, Row, RowSink};
 use super::decimals::Decimals;
-use super::dialect::{Dialect, OPEN_QUOTE, has_padding, is_marked, is_spaced, unpadded};
+use super::dialect::{
+    Dialect, OPEN_QUOTE, has_padding, is_aligned, is_marked, is_spaced, unpadded,
+};
 use super::fields::{Fields, plain};
 use super::roles::Role;
 use crate::history::edn::Form;
+use crate::history::field_names::{ANSWERING, ATTEMPTS, OBSERVING, SILENT};
 use crate::history::json_lines::AsEdn;
 use crate::history::text::{Fault, faulty, line_feeds};
 use crate::history::{field_names, long_integers};
@@ -107,9 +110,6 @@ impl Table {
     /// Looks at the header and the rows that follow it.
     fn survey(&mut self, rows: &[ByteRecord], columns: &mut Columns<'_>) {
         let Ok(header) = Header::of(&rows[0], columns) else { return };
-        let mut calls = rows[1..].iter().filter(|row| !is_marked(row));
-        self.is_padded = rows[0].iter().skip(1).any(|name| name.starts_with(b" "))
-            || calls.any(|row| header.shows_padding(row));
         let all = || header.columns.iter().map(|index| &columns.all[*index]);
         let named = |name| all().position(|column| column.path.eq_ignore_ascii_case(name));
         let invocation = |row: &ByteRecord| {
@@ -121,6 +121,15 @@ impl Table {
             let by_names = named("process").and(named("f")).and(named("type"));
             self.type_position = by_names.or_else(|| rows[1..].iter().find_map(invocation));
         }
+        let calls = Vec::from_iter(rows.iter().filter(|row| {
+            row.len() >= rows[0].len()
+                && **row != rows[0]
+                && !row.as_slice().trim_ascii().is_empty()
+                && (!is_marked(row) || self.is_call(row, &header))
+        }));
+        let has_filling = |row: &&ByteRecord| row.iter().rev().skip(1).any(has_padding);
+        self.is_padded = calls.iter().any(|row| header.shows_padding(row))
+            || calls.iter().any(has_filling) && calls.iter().all(|row| is_aligned(row, &rows[0]));
     }
 
     /// Whether each row is an event, and not a whole call.
@@ -133,12 +142,16 @@ impl Table {
         if self.dialect.delimiter == b';' { time.replace(',', ".") } else { time.to_owned() }
     }
 
-    /// Whether a row has the type of an event, or the time of a call.
+    /// Whether a row has the type of an event, the time of a call, or all cells and an operation.
     fn is_call(self, row: &ByteRecord, header: &Header) -> bool {
         let cell = |position: Option<usize>| {
             position.and_then(|position| row.get(position)).unwrap_or_default()
         };
-        cell(header.call).trim_ascii().first().is_some_and(u8::is_ascii_digit)
+        let time = bare(cell(header.call)).trim_start_matches(['-', '+', '.']);
+        let mut functions = OBSERVING.iter().chain(&SILENT).chain(&ATTEMPTS).chain(&ANSWERING);
+        time.starts_with(|first: char| first.is_ascii_digit())
+            || row.len() >= header.columns.len()
+                && functions.any(|function| is_word(cell(header.function), function))
             || ["invoke", "ok", "fail", "info"]
                 .iter()
                 .any(|kind| is_word(cell(self.type_position), kind))
@@ -238,6 +251,10 @@ impl Table {
             let column = &columns.all[index];
             let text = str::from_utf8(bytes).map_err(|_| NOT_UTF_8)?;
             let mut text = if is_padded { unpadded(text) } else { text.trim_end_matches('\r') };
+            let is_data = || DATA.iter().any(|role| column.can_have(*role));
+            if is_padded && has_padding(bytes.strip_suffix(b"\r").unwrap_or(bytes)) && is_data() {
+                columns.remarks.trimmed.get_or_insert(row.line);
+            }
             if text == "invoke" && column.path == "type" && !self.has_events() {
                 return Err(OF_EVENTS);
             }
@@ -247,8 +264,7 @@ impl Table {
             }
             if text.is_empty() {
                 row.empty_columns.push(index);
-            } else if has_padding(text.as_bytes()) && DATA.iter().any(|role| column.can_have(*role))
-            {
+            } else if has_padding(text.as_bytes()) && is_data() {
                 columns.remarks.spaces.get_or_insert(row.line);
             }
             if let Some(value) = self.value(text, column, &mut columns.decimals) {
@@ -305,10 +321,15 @@ pub(super) const OF_EVENTS: &str = "this table has one row for each event, but i
     calls: name its columns `process`, `type`, `f`, `key`, `value` and `time`, and use neither \
     `--fields` nor other files with calls";
 
+/// The text of a cell without its padding and its quotes.
+fn bare(cell: &[u8]) -> &str {
+    unpadded(str::from_utf8(cell).unwrap_or_default())
+}
+
 /// Whether a cell has a word, which may be written as a keyword.
 fn is_word(cell: &[u8], word: &str) -> bool {
-    let cell = cell.trim_ascii();
-    cell.strip_prefix(b":").unwrap_or(cell).eq_ignore_ascii_case(word.as_bytes())
+    let cell = bare(cell);
+    cell.strip_prefix(':').unwrap_or(cell).eq_ignore_ascii_case(word)
 }
 
 fn names(header: &ByteRecord) -> impl Iterator<Item = String> {
