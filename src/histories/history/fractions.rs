@@ -92,8 +92,8 @@ pub(super) enum Precision {
     Lost,
 }
 
-/// The power of ten from which spreadsheets show a number with an exponent by default.
-const ROUNDED_POWER: usize = 11;
+/// The power of ten of the shortest timestamps: the seconds since 1970.
+const ROUNDED_POWER: usize = 9;
 
 pub(super) fn precision(time: &str) -> Precision {
     let Some((mantissa, exponent)) = time.trim().split_once(['e', 'E']) else {

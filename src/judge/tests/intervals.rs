@@ -79,3 +79,25 @@ fn a_time_may_have_an_exponent() {
     Recording::of("op,value,result,start,duration\nwrite,1,,1,1.5E+01\nread,,,17,1")
         .assert_says("register", &[": violated"]);
 }
+
+#[test]
+fn rounded_seconds_since_the_epoch_are_refused() {
+    for time in ["1.77236E+09", "1.77236e+09", "2E+09", "1.77236E+10"] {
+        for text in [
+            "op,value,result,start,end\nwrite,1,,@,@\nread,,,@,@\n",
+            "time,process,type,f,value\n@,0,invoke,read,\n@,0,ok,read,\n",
+        ] {
+            Recording::of(&text.replace('@', time))
+                .assert_says("register", &["refused: history:2"]);
+        }
+    }
+}
+
+#[test]
+fn a_duration_that_omits_digits_causes_a_warning() {
+    for duration in ["2E+03", "2E+03us"] {
+        Recording::of(&format!("op,result,start,duration_ms\nread,,1,{duration}\n"))
+            .fields("call=start:ms")
+            .assert_says("register", &["omits digits, first on line 2"]);
+    }
+}

@@ -35,7 +35,7 @@ pub(super) struct Intervals {
     with_one_unit: Option<[usize; 2]>,
     /// The columns of a call and its return, if that is a whole number of a larger unit.
     with_coarse_return: Option<[usize; 2]>,
-    /// The first line with a time such as `2E+03`.
+    /// The first line with a time or a duration such as `2E+03`.
     abbreviated: Option<usize>,
 }
 
@@ -51,9 +51,7 @@ impl Intervals {
             let date = text.and_then(date);
             let time = date.map(|date| (date * FINE).min(NEVER)).or_else(|| number(text?));
             let time = time.ok_or_else(|| unreadable(role, "a time", TIMES, columns, row))?;
-            if let (None, Some(Form::String(text))) = (date, text)
-                && fractions::precision(text) == Precision::Doubtful
-            {
+            if date.is_none() && text.is_some_and(omits_digits) {
                 self.abbreviated.get_or_insert(row.line);
             }
             let is_set = role == Role::Call || time > 0 && time != NEVER;
@@ -114,12 +112,7 @@ impl Intervals {
                  record both in one unit."
             )
         });
-        let of_exponents = self.abbreviated.map(|line| {
-            format!(
-                "Warning: a time with an exponent omits digits, first on line {line}. If it is \
-                 rounded, calls may seem to overlap, which hides violations. Save all digits."
-            )
-        });
+        let of_exponents = self.abbreviated.map(on_omitted_digits);
         let of_durations = self.assumes_unit.then(|| of_durations.to_owned());
         of_durations.into_iter().chain(of_returns).chain(of_rounding).chain(of_exponents)
     }
@@ -132,6 +125,9 @@ impl Intervals {
         let (length, own_unit) = with_unit(&duration.value).ok_or_else(no_duration)?;
         if length < 0 {
             return Err(RETURNS_TOO_EARLY.to_owned());
+        }
+        if omits_digits(&duration.value) {
+            self.abbreviated.get_or_insert(row.line);
         }
         let units = [call, duration].map(|cell| columns.all[cell.column].unit);
         let without_unit = |role: Role, cell: &Cell| {
@@ -151,6 +147,20 @@ impl Intervals {
         };
         Ok((invoked + length).min(NEVER))
     }
+}
+
+/// Whether a time or a duration is written like `2E+03` or `2E+03ms`.
+pub(super) fn omits_digits(value: &Form) -> bool {
+    let Form::String(text) = value else { return false };
+    fractions::precision(text.trim_end_matches(char::is_alphabetic)) == Precision::Doubtful
+}
+
+/// The warning for the first line with such a value.
+pub(super) fn on_omitted_digits(line: usize) -> String {
+    format!(
+        "Warning: a time with an exponent omits digits, first on line {line}. If it is rounded, \
+         the order of calls may be lost, and the verdict wrong. Save all digits."
+    )
 }
 
 fn date(value: &Form) -> Option<i128> {
