@@ -53,3 +53,22 @@ fn a_broken_table_of_events_is_refused_with_its_cause() {
         .assert_says("kv", &["refused: history:8", "no `value`"]);
     Recording::of(EVENTS).fields("f=f").assert_says("kv", &["refused", "one row for each event"]);
 }
+
+#[test]
+fn a_time_that_omits_digits_causes_a_warning() {
+    Recording::of(&EVENTS.replace("6,", "2E+03,"))
+        .assert_says("kv", &[": violated", "omits digits, first on line 7"]);
+}
+
+#[test]
+fn the_fields_of_events_outrank_their_aliases() {
+    let text = "time,process,client,type,f,op,value\n1,0,go,invoke,write,17,1\n\
+                2,1,go,invoke,read,18,\n3,0,go,ok,write,17,1\n4,1,go,ok,read,18,1\n";
+    Recording::of(text).assert_says("register", &["2 processes", ": holds", "`client`", "`op`"]);
+}
+
+#[test]
+fn a_quoted_event_that_begins_like_a_comment_is_read() {
+    Recording::of("process,type,f,value\n#1, \"invoke\", \"read\",\n#1, \"ok\", \"read\", 1\n")
+        .assert_says("register", &[": violated"]);
+}

@@ -8,6 +8,7 @@ use seedbed_support::markup::shortened;
 use super::columns::{Cell, Columns, Row};
 use super::decimals::Decimals;
 use super::fields::Fields;
+use super::interval::{omits_digits, on_omitted_digits};
 use super::roles::Role;
 use super::table::Table;
 use crate::history::edn::{Form, emit_str};
@@ -30,12 +31,18 @@ pub(in crate::history) fn events_of_table(
     let mut columns = Columns::new(&fields);
     // Arguments and results share a column, so a program that adds `.0` adds it to both.
     columns.decimals = Decimals::new(watch.operations.values, true);
+    let mut abbreviated = None;
     table.rows(text, &mut columns, &mut |columns, row| {
+        let is_time = |cell: &&Cell| columns.all[cell.column].path.eq_ignore_ascii_case("time");
+        if row.cells.iter().find(is_time).is_some_and(|cell| omits_digits(&cell.value)) {
+            abbreviated.get_or_insert(row.line);
+        }
         let (fields, other) =
             fields_of(row, table, columns).map_err(|why| faulty(row.line, why))?;
         emit_parsed(row.line, fields, other, watch, sink)
     })?;
-    Ok(columns.remarks.notes().chain(columns.decimals.warnings()).collect())
+    let notes = columns.remarks.notes().chain(columns.decimals.warnings());
+    Ok(notes.chain(abbreviated.map(on_omitted_digits)).collect())
 }
 
 fn fields_of<'a>(
@@ -44,6 +51,12 @@ fn fields_of<'a>(
     columns: &'a Columns<'_>,
 ) -> Result<(Line<AsEdn>, Undefined<'a>), String> {
     let (mut line, mut other) = (Line::default(), Undefined::default());
+    // A column with the name of a role outranks an alias such as `client`.
+    let [process, function, key, argument] =
+        [Role::Process, Role::Function, Role::Key, Role::Value].map(|role| {
+            let exact = columns.all.iter().position(|it| it.path.eq_ignore_ascii_case(role.name()));
+            exact.or(row.cell(role).map(|cell| cell.column))
+        });
     for Cell { column, value } in
         row.cells.iter().filter(|cell| !row.empty_columns.contains(&cell.column))
     {
@@ -58,10 +71,10 @@ fn fields_of<'a>(
             _ if table.type_position == Some(*column) => {
                 line.r#type = Some(kind(&word()).ok_or_else(|| wrong("invoke, ok, fail or info"))?);
             }
-            _ if row.has(Role::Process, *column) => line.process = copy(),
-            _ if row.has(Role::Function, *column) => line.f = Some(word()),
-            _ if row.has(Role::Key, *column) => line.key = copy(),
-            _ if row.has(Role::Value, *column) => line.value = copy(),
+            _ if process == Some(*column) => line.process = copy(),
+            _ if function == Some(*column) => line.f = Some(word()),
+            _ if key == Some(*column) => line.key = copy(),
+            _ if argument == Some(*column) => line.value = copy(),
             "time" => line.time = Some(AsEdn(time(value, table))),
             "index" => line.index = copy(),
             "node" => line.node = copy(),
