@@ -7,8 +7,8 @@ use std::ops::Range;
 use super::edn::DEEPEST;
 use super::text::skip_leading_comments;
 
-/// The most names that are kept of one object, and the most bytes of each.
-const MOST_NAMES: usize = 100;
+/// The most names that are kept of one object or list, and the most bytes of each.
+const MOST_NAMES: usize = 1_000;
 const LONGEST_NAME: usize = 200;
 
 /// A list that contains an object, and that is within no other list.
@@ -18,9 +18,9 @@ pub(super) struct List {
     pub line: usize,
     /// The position of the list, from the beginning of the outermost object.
     pub bytes: Range<u64>,
-    /// The fields of its first element, if that is an object.
+    /// The distinct fields of its elements, sorted.
     pub names: Vec<String>,
-    /// The fields of the objects within its first element.
+    /// The same for the objects within its elements.
     pub inner_names: Vec<String>,
 }
 
@@ -48,7 +48,6 @@ struct Scanner {
     /// The current list, and the number of its open brackets and braces.
     list: List,
     depth: usize,
-    is_past_first_element: bool,
 }
 
 impl Outline {
@@ -88,8 +87,7 @@ impl Scanner {
                 self.string.clear();
             }
             b'\n' => self.line += 1,
-            b':' if !self.is_past_first_element => self.take_name(),
-            b',' if self.depth == 1 => self.is_past_first_element = self.list.has_names(),
+            b':' => self.take_name(),
             b'[' if self.depth == 0 => {
                 (self.list.line, self.list.bytes.start) = (self.line, self.offset - 1);
                 self.depth = 1;
@@ -108,17 +106,19 @@ impl Scanner {
     }
 
     fn take_name(&mut self) {
-        let name = String::from_utf8_lossy(&self.string).into_owned();
+        let name = String::from_utf8_lossy(&self.string);
         if let (0, Some(last)) = (self.depth, self.path.last_mut()) {
-            *last = name;
+            *last = name.into_owned();
             if self.outline.paths.len() < MOST_NAMES {
                 self.outline.paths.push(self.path.join("."));
             }
             return;
         }
         let names = if self.depth == 2 { &mut self.list.names } else { &mut self.list.inner_names };
-        if names.len() < MOST_NAMES {
-            names.push(name);
+        if names.len() < MOST_NAMES
+            && let Err(place) = names.binary_search_by(|known| known.as_str().cmp(&name))
+        {
+            names.insert(place, name.into_owned());
         }
     }
 
@@ -128,11 +128,16 @@ impl Scanner {
             let (path, bytes) = (self.path.join("."), list.bytes.start..self.offset);
             self.outline.lists.push(List { path, bytes, ..list });
         }
-        (self.depth, self.is_past_first_element) = (0, false);
+        self.depth = 0;
     }
 }
 
 impl List {
+    /// Whether the list may have more names than were kept.
+    pub fn has_further_names(&self) -> bool {
+        self.names.len().max(self.inner_names.len()) == MOST_NAMES
+    }
+
     fn has_names(&self) -> bool {
         !self.names.is_empty() || !self.inner_names.is_empty()
     }

@@ -101,7 +101,7 @@ use status_words::StatusWords;
 use unconfirmed::Unconfirmed;
 
 pub use fields::Fields;
-pub(super) use json::{begins_with_record, has_function, suggest_call};
+pub(super) use json::{begins_with_record, is_call, suggest_call};
 pub(super) use table::Table;
 pub(super) use table_events::events_of_table;
 

@@ -6,20 +6,20 @@ use seedbed_support::markup::shortened;
 
 use super::field_names::MOST_NAMED;
 use super::json_outline::{List, Outline};
-use super::records::{Fields, has_function, suggest_call};
+use super::records::{Fields, is_call, suggest_call};
 use super::text::{Fault, faulty, skip_leading_comments, unreadable};
 
 /// An object around the list of a history's calls.
 #[derive(Clone, Debug)]
 pub(super) struct Wrapper {
     list: List,
-    /// The paths of its other fields.
+    /// The paths of its other fields, beginning with the lists of objects.
     ignored: Vec<String>,
 }
 
-fn listed<'a>(paths: impl Iterator<Item = &'a String>) -> String {
-    let paths = paths.take(MOST_NAMED).map(|path| format!("`{}`", shortened(path, 60)));
-    Vec::from_iter(paths).join(", ")
+fn listed<'a>(mut paths: impl Iterator<Item = &'a String>) -> String {
+    let first = paths.by_ref().take(MOST_NAMED).map(|path| format!("`{}`", shortened(path, 60)));
+    Vec::from_iter(first).join(", ") + paths.next().map_or("", |_| " and others")
 }
 
 impl Wrapper {
@@ -30,12 +30,14 @@ impl Wrapper {
     pub fn find(text: &mut dyn BufRead, fields: &Fields) -> Result<Option<Wrapper>, Fault> {
         let Outline { mut paths, lists, is_closed, is_followed } =
             Outline::of(text).map_err(|error| unreadable(0, &error))?;
-        let Some(first) = lists.first().filter(|_| !has_function(&paths, fields)) else {
+        let Some(first) = lists.first().filter(|_| !is_call(&paths, fields)) else {
             return Ok(None);
         };
-        let may_have_calls =
-            |list: &&List| suggest_call(&[&list.names[..], &list.inner_names].concat(), fields);
-        let candidates = Vec::from_iter(lists.iter().filter(may_have_calls));
+        let may_have_calls = |list: &&List| {
+            list.has_further_names()
+                || suggest_call(&[&list.names[..], &list.inner_names].concat(), fields)
+        };
+        let (candidates, others): (Vec<_>, Vec<_>) = lists.iter().partition(may_have_calls);
         // A record may have a list of objects, too.
         if (is_followed || candidates.is_empty()) && suggest_call(&paths, fields)
             || is_followed && candidates.is_empty()
@@ -47,12 +49,14 @@ impl Wrapper {
             _ if is_followed => "more follows it: put all calls into one list",
             [list] if suggest_call(&list.names, fields) => {
                 paths.retain(|path| !format!("{}.", list.path).starts_with(&format!("{path}.")));
-                return Ok(Some(Wrapper { list: list.clone(), ignored: paths }));
+                paths.retain(|path| others.iter().all(|other| other.path != *path));
+                let ignored = others.iter().map(|other| other.path.clone()).chain(paths).collect();
+                return Ok(Some(Wrapper { list: list.clone(), ignored }));
             }
             [] | [_] => "the elements there are not recognised as calls: save only a list of calls",
             _ => "several of those may have calls: save all calls as one list, without the others",
         };
-        let names = listed(lists.iter().map(|list| &list.path));
+        let names = listed(candidates.iter().chain(&others).map(|list| &list.path));
         Err(faulty(first.line, format!("an object wraps {names}, but {cause}")))
     }
 

@@ -48,3 +48,34 @@ fn a_call_with_a_list_of_objects_is_no_wrapper() {
     wrapped("{'op':'write','start':1,'end':2,'value':@}", RECORDS)
         .assert_says("register", &["1 call,"]);
 }
+
+/// Fields without a meaning, between commas.
+fn settings(count: usize) -> String {
+    Vec::from_iter((0..count).map(|index| format!("'s{index}':0"))).join(",")
+}
+
+#[test]
+fn calls_are_found_in_any_element_of_a_list() {
+    for count in [1, 200, 2_000] {
+        for calls in [RECORDS, "{'calls':@}"] {
+            wrapped(&format!("{{'ops':@,'final':[{{{}}},{calls}]}}", settings(count)), RECORDS)
+                .assert_says("register", &["refused", "`final`, but several"]);
+        }
+    }
+}
+
+#[test]
+fn ignored_lists_are_named_first() {
+    for count in [40, 200] {
+        wrapped(&format!("{{{},'ops':@,'final':[{{'phase':1}}]}}", settings(count)), RECORDS)
+            .assert_says("register", &["ignored: `final`, `s0`", "and others."]);
+    }
+}
+
+#[test]
+fn a_setting_may_have_the_name_of_a_function() {
+    for settings in ["'n':3,'f':1", "'op':'mixed','client_count':2", "'f':1,'started_at':0"] {
+        wrapped(&format!("{{{settings},'operations':@}}"), RECORDS)
+            .assert_says("register", &[": violated", "the list `operations`"]);
+    }
+}

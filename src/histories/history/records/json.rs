@@ -56,10 +56,20 @@ pub(in crate::history) fn begins_with_record(text: &mut dyn BufRead) -> bool {
 }
 
 /// Whether an object with fields of these paths names its function, or is an event that needs none.
-pub(in crate::history) fn has_function(paths: &[String], fields: &Fields) -> bool {
+fn has_function(paths: &[String], fields: &Fields) -> bool {
     let has = |name: &&str| paths.iter().any(|path| path == name);
     ["type", "value"].iter().all(has)
         || columns_of(paths, fields).iter().any(|column| column.can_have(Role::Function))
+}
+
+/// Whether an object with fields of these paths is an event or a record. A function is not enough,
+/// because `f` may also be the number of faults in a run.
+pub(in crate::history) fn is_call(paths: &[String], fields: &Fields) -> bool {
+    let is_of_call = |column: &Column| {
+        ["time", "type"].contains(&&*column.path)
+            || [Role::Process, Role::Call, Role::Return].iter().any(|role| column.can_have(*role))
+    };
+    has_function(paths, fields) && columns_of(paths, fields).iter().any(is_of_call)
 }
 
 /// Whether fields with these names suggest an event or a record.
