@@ -178,6 +178,15 @@ pub(super) fn says_failure(value: &Form) -> bool {
         || word(value).is_some_and(|word| word == "info" || word.starts_with("err"))
 }
 
+/// Whether a status reports a failure, or a call that ended without a response.
+pub(super) fn says_unknown_outcome(status: &Form) -> bool {
+    let parts = ["cancel", "indeterminate", "exception", "connection", "unreachable", "brokenpipe"];
+    says_failure(status)
+        || matches!(status, Form::Integer(408 | 500..=504))
+        || has_any(status, &parts)
+        || word(status).is_some_and(|word| word == "eof" || word == "pending")
+}
+
 /// Whether an error says that the key is missing, which is a result of a read.
 pub(super) fn says_missing(error: &Form) -> bool {
     let is_plain = word(error).is_some_and(|word| ["notfound", "errnotfound"].contains(&&*word));

@@ -84,3 +84,20 @@ fn a_field_for_errors_keeps_the_advice_on_the_result_of_an_attempt() {
     advised(history, "cas-register", &format!("{fields},ok=result:swapped"))
         .assert_says("cas-register", &[": violated"]);
 }
+
+#[test]
+fn a_failure_counts_in_a_field_that_is_about_other_calls() {
+    for failure in ["timeout", "ERROR", "cancelled", "connection reset", "503"] {
+        let (read, write) = (format!("read,,,,,{failure}"), format!("write,,,3,,{failure}"));
+        table(",reply", &["write,,,1,,written", &read, "read,,,,1,"])
+            .fields("ok=reply:written")
+            .assert_says("register", &[": holds", "treated as unknown"]);
+        for (success, fields) in [("swapped", "ok=reply:swapped"), ("true", "ok=reply")] {
+            for (last, verdict) in [("read,,,,2,", ": holds"), ("read,,,,1,", ": violated")] {
+                table(",reply", &["write,,,1,,", &format!("cas,1,2,,,{success}"), &write, last])
+                    .fields(fields)
+                    .assert_says("cas-register", &[verdict, "treated as unknown"]);
+            }
+        }
+    }
+}

@@ -125,6 +125,9 @@ impl Statuses {
                     None => self.doubt(cell, row.line, false),
                 },
                 None if of_read == Some(cell.column) => self.of_status(cell, row.line, observes),
+                None if !is_in_scope && reports_failure(cell, row) => {
+                    self.doubt(cell, row.line, false)
+                }
                 None if !is_in_scope => continue,
                 None if has(Role::Ok) && !is_data => match truth(&cell.value) {
                     Some(true) => Status::Succeeded,
@@ -266,6 +269,12 @@ impl Statuses {
         }
         advice
     }
+}
+
+/// Whether a cell reports a failure, and does not only repeat the argument or the result.
+fn reports_failure(cell: &Cell, row: &Row) -> bool {
+    field_names::says_unknown_outcome(&cell.value)
+        && [Role::Value, Role::Result].iter().all(|role| row.get(*role) != Some(&cell.value))
 }
 
 /// Whether an update has failed if its result is one that means a missing key for a read. A put
