@@ -383,20 +383,9 @@ impl Files {
         format: Option<Format>,
         fields: Option<Fields>,
     ) -> Result<Files, ImportError> {
-        let mut sources = Vec::new();
-        let mut hidden = Vec::new();
-        let mut of_runs = Vec::new();
-        for path in paths {
-            let of_run = jepsen_run::history_in(path);
-            let path = of_run.as_ref().unwrap_or(path);
-            of_runs.extend(of_run.clone());
-            let before = sources.len();
-            add(path, 0, &mut sources, &mut hidden)?;
-            if sources.len() == before {
-                let reason = "the folder has no files".to_owned();
-                return Err(ImportError { file: path.clone(), line: 0, reason });
-            }
-        }
+        let Listing { files, hidden, of_runs } = Listing::of(paths)?;
+        let open = |path: &PathBuf| Source::open(path).map_err(|error| unopened(path, &error));
+        let sources = files.iter().map(open).collect::<Result<_, _>>()?;
         Ok(Files { hidden, of_runs, ..Files::of_sources(sources, format, fields)? })
     }
 
@@ -495,6 +484,14 @@ impl Files {
         self.sources.iter().map(|source| source.estimated_bytes().unwrap_or(0)).sum()
     }
 
+    /// Like [`Files::estimated_bytes`], before the files are opened. Pipes other than the standard
+    /// input count as empty.
+    pub fn estimated_bytes_at(paths: &[PathBuf]) -> u64 {
+        let files = Listing::of(paths).unwrap_or_default().files;
+        let complete = files.iter().filter(|path| path.is_file() || *path == Path::new("-"));
+        complete.filter_map(|path| Source::open(path).ok()?.estimated_bytes().ok()).sum()
+    }
+
     /// The advice on `--fields` in the notes or the error of the last reading.
     pub fn advice(&self) -> Vec<Advice> {
         self.advice.entries().clone()
@@ -563,19 +560,42 @@ fn identity(path: &Path) -> Option<Handle> {
     Handle::from_path(path).ok()
 }
 
+/// The files that some paths stand for. [`Files`] describes the other fields.
+#[derive(Default)]
+struct Listing {
+    files: Vec<PathBuf>,
+    hidden: Vec<PathBuf>,
+    of_runs: Vec<PathBuf>,
+}
+
+impl Listing {
+    fn of(paths: &[PathBuf]) -> Result<Listing, ImportError> {
+        let mut listing = Listing::default();
+        for path in paths {
+            let of_run = jepsen_run::history_in(path);
+            let path = of_run.as_ref().unwrap_or(path);
+            listing.of_runs.extend(of_run.clone());
+            let before = listing.files.len();
+            add(path, 0, &mut listing)?;
+            if listing.files.len() == before {
+                let reason = "the folder has no files".to_owned();
+                return Err(ImportError { file: path.clone(), line: 0, reason });
+            }
+        }
+        Ok(listing)
+    }
+}
+
+fn unopened(path: &Path, error: &io::Error) -> ImportError {
+    let Fault { line, reason } = unreadable(0, error);
+    ImportError { file: path.to_owned(), line, reason }
+}
+
 /// Adds a file, or those of a folder in the order of their names, and lists the hidden ones.
-fn add(
-    path: &Path,
-    depth: usize,
-    sources: &mut Vec<Source>,
-    hidden: &mut Vec<PathBuf>,
-) -> Result<(), ImportError> {
-    let failed = |error| {
-        let Fault { line, reason } = unreadable(0, &error);
-        ImportError { file: path.to_owned(), line, reason }
-    };
+fn add(path: &Path, depth: usize, listing: &mut Listing) -> Result<(), ImportError> {
+    let failed = |error| unopened(path, &error);
     if !path.is_dir() {
-        sources.push(Source::open(path).map_err(failed)?);
+        listing.files.push(path.to_owned());
         return Ok(());
     }
     if jepsen_run::history_in(path).is_some() {
@@ -592,9 +612,9 @@ fn add(
     for name in names {
         let inner = path.join(&name);
         if !name.as_encoded_bytes().starts_with(b".") {
-            add(&inner, depth + 1, sources, hidden)?;
+            add(&inner, depth + 1, listing)?;
         } else if fs::metadata(&inner).is_ok_and(|file| file.len() > 0) {
-            hidden.push(inner);
+            listing.hidden.push(inner);
         }
     }
     Ok(())

@@ -54,7 +54,7 @@ pub struct Request {
     /// The operations whose events are left out, after the renaming.
     pub skip: Vec<String>,
     /// The time that is added to a timeout for each whole megabyte of the history. A file in gzip
-    /// counts ten times. Unless this is zero, the time begins when all files are open.
+    /// counts ten times. A pipe counts only once all files are open.
     pub time_per_megabyte: Duration,
 }
 

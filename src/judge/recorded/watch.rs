@@ -63,8 +63,9 @@ pub(super) fn watched(
             return Err(watcher.unread());
         }
     }
-    let opened = watcher.extend_time()?;
-    let until = watcher.time.map(|time| Instant::now() + time);
+    let start = Instant::now();
+    let opened = watcher.extend_time(start)?;
+    let until = watcher.time.map(|time| start + time);
     let known = Arc::new(Mutex::new(None));
     let (own, name, shared) = (request.clone(), name.to_owned(), Arc::clone(&known));
     let coverage = Arc::new(Mutex::new(Vec::new()));
@@ -131,13 +132,18 @@ struct Watcher<'a> {
 impl Watcher<'_> {
     /// Adds the time for the size of the history, if the request asks for that. It then returns the
     /// files, because a pipe can be opened only once.
-    fn extend_time(&mut self) -> Result<Option<Files>, Unjudged> {
+    fn extend_time(&mut self, start: Instant) -> Result<Option<Files>, Unjudged> {
         let per_megabyte = self.request.time_per_megabyte;
         let Some(time) = self.time.filter(|_| !per_megabyte.is_zero()) else { return Ok(None) };
-        let request = self.request.clone();
-        let files = self.run(None, move || open(&request)).ok_or_else(|| self.unread())??;
-        let megabytes = u32::try_from(files.estimated_bytes() / 1_000_000).unwrap_or(u32::MAX);
-        self.time = Some(time.saturating_add(per_megabyte.saturating_mul(megabytes)));
+        let time_for = |bytes: u64| {
+            let megabytes = u32::try_from(bytes / 1_000_000).unwrap_or(u32::MAX);
+            time.saturating_add(per_megabyte.saturating_mul(megabytes))
+        };
+        // Opening may scan a whole file, and only then is the size of a pipe known.
+        self.time = Some(time_for(Files::estimated_bytes_at(&self.request.files)));
+        let (request, until) = (self.request.clone(), self.time.map(|time| start + time));
+        let files = self.run(until, move || open(&request)).ok_or_else(|| self.unread())??;
+        self.time = Some(time_for(files.estimated_bytes()));
         Ok(Some(files))
     }
 

@@ -44,3 +44,20 @@ fn the_timeout_grows_with_the_history() {
         );
     }
 }
+
+#[cfg_attr(not(unix), ignore = "needs Unix")]
+#[test]
+fn a_timeout_that_grows_also_ends_the_wait_for_a_pipe() {
+    let recording = Recording::of_files(&[]);
+    let mut request = recording.request.clone();
+    let pipe = request.files[0].join("pipe");
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    request.options.time = Some(Duration::ZERO);
+    request.time_per_megabyte = Duration::from_secs(1);
+    let (sender, receiver) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(request.try_to_judge("register").err()).is_ok());
+    let unjudged = receiver.recv_timeout(Duration::from_secs(20));
+    // This ends the thread that still waits for the history.
+    std::fs::write(pipe, "").unwrap();
+    assert!(unjudged.expect("the judge stops by itself").unwrap().has_reached_limit);
+}
