@@ -23,7 +23,7 @@
 //! - A result that `--fields` declares as `missing` or `unknown` says nothing about other results.
 //!   A write that returns the `missing` one has returned nothing.
 //! - An `ok` of `--fields` that only states the success of attempts does not apply to other calls,
-//!   unless its field has a name such as `status`.
+//!   unless its field has a name such as `status`. A failure such as `timeout` always counts.
 //! - If `--fields` names a `result` in which an update has nothing, or its argument, the update
 //!   keeps its result in the default field.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
@@ -31,7 +31,8 @@
 //! - If the reads with a `value` have a status such as `OK` in `result`, that value is their
 //!   result. Otherwise a `value` that differs from the result causes a warning.
 //! - A read whose `Output` has no value found nothing, if other reads have a value there, or if the
-//!   object has only statuses.
+//!   object has only statuses. In the latter case, a `value` beside the object is its result. Any
+//!   other field of that read that looks like a result is an error.
 //! - A write or a call on an element of a set is an error without a `value`. Only `null` writes
 //!   `nil`, with a warning if the outcome is unknown.
 //! - A `duration` that `--fields` does not name counts only if no record has a `return`, because a
@@ -39,16 +40,17 @@
 //! - The units of `duration` and `call` come from `--fields`, or from a name such as `duration_ms`,
 //!   or from a value such as `"1.5ms"`. If neither has a unit, they have the same.
 //! - A `return` is converted if `--fields` or the names give it another unit than `call`.
-//! - A time may have an exponent. If it then omits digits, as `2E+03` does, it causes a warning. A
-//!   timestamp that a spreadsheet has rounded, such as `1.77E+18`, is an error.
+//! - A time or a duration may have an exponent. If it then omits digits, as `2E+03` does, it causes
+//!   a warning. From `E+09` on, that is taken for a spreadsheet's rounding, and is an error.
 //! - Mapping a role to a field that no record has is an error, or a warning if the role is
 //!   optional.
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,
 //!   `true`, `false`, `null`, or a list or object in JSON is that value, and any other is a text.
 //!   `NULL` and `\N` count as empty.
-//! - A row that begins with `#`, `//` or `--` is a comment, unless it has the time of a call.
-//! - Spaces around cells are removed if the header or an operation has some, or if one follows each
-//!   delimiter of a row.
+//! - A row that begins with `#`, `//` or `--` is a comment, unless it has the time of a call, or
+//!   all cells and an operation such as `get`.
+//! - Spaces around cells are removed if an operation has some, if one follows each delimiter of a
+//!   row, or if they align the first rows with the header.
 //! - A key with a dot is a text, and so is such a value of a `kv`. But its value `1.0`, as pandas
 //!   writes it, is `1`, unless the history writes both, or appends other texts with dots.
 
