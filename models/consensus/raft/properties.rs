@@ -81,9 +81,11 @@ impl Server {
             ChangeMembers(_, new) => Some(Configuration(vec![set(new)])),
             _ => None,
         });
+        // A transfer is ordered only from the leader of term 1, which a split vote may prevent.
+        let has_skipped_term = self.log.entry(0).is_some_and(|(term, _)| *term > 1);
         let is_done = |order: &Order| match *order {
             ChangeMembers(..) => self.log.members(self.commit_index) == target.as_ref(),
-            TransferLeadership(to) => me == NodeId(to),
+            TransferLeadership(to) => me == NodeId(to) || has_skipped_term,
             StartElection => self.current_term() > 1,
         };
         let is_member = target.iter().all(|members| members.all().any(|member| member == me));
