@@ -153,10 +153,17 @@ fn finished(
     Ok(report)
 }
 
+/// All cores, unless the result may depend on the threads, or something else needs the cores.
+fn default_threads(options: &Check) -> usize {
+    let is_limited = options.max_bytes.is_some() || process::threads_max() < usize::MAX;
+    let shares_cores = options.budget.is_some() || options.scale.processes > 1;
+    if options.engine != Search::Compact || is_limited || shares_cores { 1 } else { cores() }
+}
+
 fn how(options: &Check) -> CheckOptions {
     CheckOptions {
         search: options.engine,
-        threads: options.threads.unwrap_or(1),
+        threads: options.threads.unwrap_or_else(|| default_threads(options)),
         states_max: options.max_states,
         depth_max: options.max_depth,
         bytes_max: options.max_bytes,

@@ -46,7 +46,8 @@ pub struct Check {
     #[arg(long, hide = true, num_args = 0..=1, default_missing_value = "0..100")]
     pub seeds: Option<String>,
     /// The number of threads; with several, stateright's counterexamples may not be the shortest
-    /// [default: 1, and all cores for a search by novelty]
+    /// [default: one for each core; 1 for stateright, and for the breadth-first search with
+    /// `--for`, `--processes` or a memory limit]
     #[arg(long, short = 'j', visible_alias = "jobs", value_name = "N", value_parser = threads)]
     pub threads: Option<usize>,
     /// Stops after this many transitions, including those to a known state; then seeds and the
