@@ -185,7 +185,9 @@ impl<'a> Tries<'a> {
     /// Spends this much work on seeds and on the search by novelty.
     fn spend(&mut self, work: u64) {
         let world = self.scenario.instantiate(self.start.0);
-        let for_seeds = if self.can_simulate(&world) { work / SEEDS_SHARE } else { 0 };
+        // Seeds run on a further thread, for which a low `ulimit -v` leaves no addresses.
+        let has_seeds = self.can_simulate(&world) && process::threads_max() > 1;
+        let for_seeds = if has_seeds { work / SEEDS_SHARE } else { 0 };
         // A seed runs once more for each conditional property.
         let runs_of_seed = 1 + world.conditional().count() as u64;
         self.find = self
