@@ -139,10 +139,15 @@ fn termination() {
 #[test]
 fn the_page_shows_these_examples() {
     let plain = |text: &str| text.split_whitespace().collect::<String>();
-    let page = std::fs::read_to_string(crate::root().join("docs/properties.md")).expect("a page");
-    let source = plain(include_str!("properties.rs"));
+    let read = |page| std::fs::read_to_string(crate::root().join(page)).expect("a page");
+    let page = read("docs/properties.md") + &read("docs/liveness.md");
+    let source = plain(concat!(
+        include_str!("properties.rs"),
+        include_str!("liveness/counting.rs"),
+        include_str!("liveness/fair_choices.rs")
+    ));
     let blocks: Vec<_> = page.split("```rust\n").skip(1).collect();
-    assert_eq!(blocks.len(), 8, "the store, and seven properties");
+    assert_eq!(blocks.len(), 10, "the store, seven properties, a fair choice and a view");
     for block in blocks {
         let code = block.split("```").next().expect("a fenced block ends");
         assert!(source.contains(&plain(code)), "the test lacks:\n{code}");

@@ -366,7 +366,11 @@ fn a_receiver_draws_every_choice_before_the_end() {
 #[test]
 fn an_end_that_is_not_judged_is_told() {
     let silent = toys(one_call(), idle, is_silent).named("toy/silent").may_block().calls_return();
-    let seeds = simulated(&silent.in_the_end("any", |_| true).into(), 0..3);
+    let silent = silent.in_the_end("any", |_| true);
+    assert_eq!(simulated(&silent.clone().into(), 0..3).violations.len(), 3);
+    // With deferred messages, seeds don't test `calls_return`.
+    let defer = |world: Params| world.ignored(seedbed::scenario::Ignored::Deferred);
+    let seeds = simulated(&silent.small(defer).large(defer).into(), 0..3);
     assert_eq!((seeds.violations.len(), seeds.undecided.len()), (0, 3), "{seeds}");
 }
 

@@ -55,6 +55,10 @@ fn actors_owe_no_value_of_a_random_choice() {
 const ALWAYS_0: &str = "\
 toy violates \"1\": 2 states (nodes=1 clients=0 calls=1)
   after step 0 the next is repeated for ever
+  the goal is false after step 1:
+    n0 is Toy { me: n0, log: [], calls: [] }, and its disk is 0
+  the cycle never takes another value of the choice in step 1: `n0's timer 1 fires, choosing 1`; \
+if that choice is random, declare it with `.fair_choices(..)`
       the following steps repeat for ever:
    1  n0's timer 1 fires, choosing 0";
 

@@ -131,7 +131,8 @@ impl Protocol for Blinker {
 fn nothing_waits_for_quiescence_after_the_last_final_call() {
     let scenario = Scenario::<Blinker>::new().nodes(1).clients(1).workload(|_| (NodeId(0), ()));
     let report = checked(&scenario.final_calls(|_| [()]).into());
-    assert!(report.verdict.word() == "holds" && report.notes.is_empty(), "{report}");
+    assert_eq!(report.verdict.word(), "holds", "{report}");
+    assert!(matches!(&report.notes[..], [note] if note.contains("only deadlocks")), "{report}");
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -54,6 +54,8 @@ fn suspected(clocks: Clocks, step: crate::toys::Step) -> Scenario<Toy> {
 const FOR_EVER: &str = "\
 toy violates \"suspected\": 3 states (nodes=1 clients=0 calls=1)
   after step 0 the next is repeated for ever
+  the goal is false after step 1:
+    n0 is Toy { me: n0, log: [], calls: [] }, and its disk is 0
       the following steps repeat for ever:
    1  n0's timer 1 fires";
 

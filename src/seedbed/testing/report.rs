@@ -429,8 +429,10 @@ impl Report {
                 }
             }
             Verdict::Incomplete(why) => {
-                let (why, steps) = why.split_at(why.find('\n').unwrap_or(why.len()));
-                write!(f, "{scenario} is incomplete: {why} ({settings}){steps}")?;
+                let mut lines = why.lines();
+                let first = lines.next().unwrap_or_default();
+                write!(f, "{scenario} is incomplete: {first} ({settings})")?;
+                lines.try_for_each(|line| write!(f, "\n{line}"))?;
             }
             Verdict::Vacuous(why) => {
                 write!(f, "{scenario} is vacuous: {why}: {extent} ({settings})")?;
