@@ -9,7 +9,7 @@
 //!
 //! Guarantees: once gossip is quiescent, every replica counts each increment exactly once. This
 //! requires that an increment is on disk before it is acknowledged. An increment whose outcome is
-//! unknown counts once or not at all.
+//! unknown counts once or not at all. If the choice of a peer is fair, every run converges to that.
 //!
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, drift. An increment returns at once, so it can't be cancelled.
@@ -176,11 +176,9 @@ fn counted_once(system: &System<'_, Counter>) -> bool {
     )
 }
 
-/// The scenarios: three replicas, and clients that each increment at their own replica.
-pub fn scenarios() -> Vec<Scenario<Counter>> {
-    let maximum = Scenario::<Counter>::new()
-        .named("counter/maximum")
-        .about("Merging takes the larger count, so each increment counts once.")
+/// Three replicas, and clients that each increment at their own replica.
+fn replicas() -> Scenario<Counter> {
+    Scenario::<Counter>::new()
         .nodes_min(2)
         .clocks(Clocks::Perfect)
         .in_flight(InFlight::Dropped)
@@ -191,14 +189,27 @@ pub fn scenarios() -> Vec<Scenario<Counter>> {
         // An answer arrives before the next question.
         .configure(|config, world| config.interval = 2 * world.longest_delay() + 1)
         .workload(|client| (client.node(), Increment))
-        .in_the_end(COUNTED_ONCE, counted_once)
         .history(HistoryForm::ProgramOrder)
         .covers([ARRIVE_AGAIN.name])
         .unaffected(
             ["loss", "bridge", "ring"],
             "an increment returns without waiting for other replicas",
         )
-        .deployable();
+        .deployable()
+}
+
+/// The scenarios.
+pub fn scenarios() -> Vec<Scenario<Counter>> {
+    let maximum = replicas()
+        .named("counter/maximum")
+        .about("Merging takes the larger count, so each increment counts once.")
+        .in_the_end(COUNTED_ONCE, counted_once);
+    let converges = replicas()
+        .named("counter/converges")
+        .about("If the choice of a peer is fair, the replicas converge on every schedule.")
+        .small(|world| world.partitions(0))
+        .fair_choices(|input| matches!(input, Fired(Gossip)))
+        .eventually_always(COUNTED_ONCE, counted_once);
     let crashes = maximum
         .variant("crashes")
         .about("A replica persists each increment before acknowledging it, and may crash.")
@@ -227,5 +238,10 @@ pub fn scenarios() -> Vec<Scenario<Counter>> {
             .breaks(Bug::Unsynced, COUNTED_ONCE)
             .about("A restarted replica reuses the numbers of increments that it has lost."),
         all_faults,
+        converges.clone(),
+        converges
+            .breaks(Bug::Sums, COUNTED_ONCE)
+            .named("counter/converges-to-more")
+            .about("Replicas add the counts that they receive, and agree on a wrong value."),
     ]
 }
