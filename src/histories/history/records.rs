@@ -259,7 +259,7 @@ impl<'a> Records<'a> {
         rows(text, table, columns, &mut |columns, row| {
             calls.add(columns, row, file, &mut reads).map_err(|why| faulty(row.line, why))
         })?;
-        reads.warn_of_values(columns, &mut calls.notes);
+        reads.warn_of_values(&mut calls.notes);
         calls.read_without_result = calls.read_without_result.or(reads.first_without_result);
         calls.has_answered_reads |= reads.have_results || reads.have_values;
         if reads.have_results || columns.fields.named(Role::Result).is_some() {

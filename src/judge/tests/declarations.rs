@@ -65,8 +65,8 @@ fn the_flag_of_an_attempt_is_not_about_other_calls() {
 fn an_update_keeps_its_result_if_reads_have_theirs_elsewhere() {
     for (swapped, verdict) in [("true", ": holds"), ("false", ": violated")] {
         let rows = ["write,,,1,", &format!("cas,1,,2,{swapped}"), "read,,,2,"];
-        advised(table("", &rows), "cas-register", "result=value")
-            .assert_says("cas-register", &[verdict, "!Warning"]);
+        table("", &rows).assert_says("cas-register", &["which is ignored", "!result=value"]);
+        table("", &rows).fields("result=value").assert_says("cas-register", &[verdict, "!Warning"]);
     }
 }
 

@@ -108,3 +108,16 @@ fn an_expected_value_is_not_advised_as_the_result_after_a_lost_write() {
             .assert_says("register", &[": violated", "differs from", "!result=value"]);
     }
 }
+
+#[test]
+fn only_a_known_status_leads_to_advice_on_the_value() {
+    let history = |result| table("", &["write,,,a,", &format!("read,,,a,{result}")]);
+    for initial in ["init", "v0", "NotFound", "not present"] {
+        history(initial).assert_says("register", &[": violated", "!result=value"]);
+    }
+    for status in ["FOUND", "GET_OK", "cacheHit"] {
+        advised(history(status), "register", "result=value").assert_says("register", &[": holds"]);
+    }
+    table("", &["write,,,a,", "read,,,a,a", "read,,,a,"])
+        .assert_says("register", &[": violated", "what the test expected", "!move it"]);
+}

@@ -82,6 +82,7 @@ fn advice_takes_no_field_away_from_other_records() {
         .assert_says("counter", &["move it into `value`", "!value=delta"]);
     table("", &["write,,,1,", "read,,,,1", "read,,,1,"])
         .assert_says("register", &["move it into", "!result=value"]);
-    advised(table("", &["write,,,1,", "read,,,1,"]), "register", "result=value")
-        .assert_says("register", &[": holds", "!Warning"]);
+    let ambiguous = table("", &["write,,,1,", "read,,,1,"]);
+    ambiguous.assert_says("register", &[": violated", "what the test expected", "!--fields"]);
+    ambiguous.fields("result=value").assert_says("register", &[": holds", "!Warning"]);
 }

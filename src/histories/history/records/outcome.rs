@@ -26,26 +26,25 @@ pub(super) struct Reads {
     pub candidate: Option<(usize, usize)>,
     /// Whether some read has a result other than `null`.
     have_found: bool,
-    /// The column and the line of the first read whose `value` is ignored.
-    ignored_value: Option<(usize, usize)>,
+    /// Whether some read has both a result and a `value`, which is then no misplaced result.
+    have_both: bool,
+    /// The line of the first read whose `value` is ignored.
+    ignored_value: Option<usize>,
 }
 
 impl Reads {
-    /// Warns of reads with a `value` in a file that has a field for results.
-    pub fn warn_of_values(&self, columns: &Columns<'_>, notes: &mut Notes) {
-        let Some((column, line)) = self.ignored_value else { return };
-        let remedy = if self.have_found {
-            "move it into the field that has the results of other reads".to_owned()
+    /// Warns of reads with a `value` in a file that has a field for results. It proposes no option:
+    /// the field may have the value that the test expected, with which every read is right.
+    pub fn warn_of_values(&self, notes: &mut Notes) {
+        let Some(line) = self.ignored_value else { return };
+        let remedy = if self.have_found && !self.have_both {
+            "If they returned that value, move it into the field that has the results of other \
+             reads"
         } else {
-            format!(
-                "use {}",
-                columns.advise(Cause::IgnoredValue, Role::Result, &columns.all[column].path)
-            )
+            "They are taken to have found nothing. Check in the recorder whether that value is \
+             what they returned, or only what the test expected: see docs/records.md"
         };
-        let warning = format!(
-            "reads have a `value`, which is ignored, and no `result`. If they returned that value, \
-             {remedy}."
-        );
+        let warning = format!("reads have a `value`, which is ignored, and no `result`. {remedy}.");
         notes.warn(&warning, line);
     }
 }
@@ -135,6 +134,7 @@ impl Ending<'_, '_> {
         }
         let result = row.get(Role::Result);
         reads.have_found |= result.is_some();
+        reads.have_both |= result.is_some() && row.get(Role::Value).is_some();
         if let Some(cell) = row.cell(Role::Result) {
             self.words.take(cell, row.line);
         }
@@ -151,7 +151,7 @@ impl Ending<'_, '_> {
             let is_set = !field_names::is_zero(value);
             reads.have_values |= is_set || !is_input;
             if reads.have_results && is_set && !is_input {
-                reads.ignored_value.get_or_insert((*column, row.line));
+                reads.ignored_value.get_or_insert(row.line);
             }
             reads.values.push((place, value.clone()));
         }

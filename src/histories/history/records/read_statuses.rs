@@ -5,7 +5,7 @@ use super::columns::{Cell, Columns, Row};
 use super::order::{Record, is_written};
 use super::proposals::Cause;
 use super::roles::Role;
-use super::status_words::{is_null, may_be_initial};
+use super::status_words::{is_null, says_found};
 use crate::history::edn::Form;
 use crate::history::field_names::{is_empty, is_zero, says_failure, says_missing, says_success};
 
@@ -120,7 +120,7 @@ impl ReadStatuses {
             );
             // The field may have the value that the test expected, with which every read is right.
             if let [only] = &self.results[..]
-                && !may_be_initial(only)
+                && says_found(only)
                 && !is_written(records, &|value| value == only)
             {
                 let advice = columns.advise(Cause::IgnoredValue, Role::Result, value);

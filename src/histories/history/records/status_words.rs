@@ -4,12 +4,13 @@ use super::advice::Notes;
 use super::columns::{Cell, Columns};
 use super::order::{Record, is_written};
 use super::proposals::{Cause, Detail};
-use super::roles::Role;
+use super::roles::{Role, words};
 use crate::history::edn::Form;
-use crate::history::field_names::{is_empty, says_missing, truth};
+use crate::history::field_names::says_success;
 
 /// What recorders write in place of a read's value.
 const NOTHING_FOUND: [&str; 6] = ["empty", "none", "nil", "missing", "not_found", "notfound"];
+const FOUND: [&str; 6] = ["hit", "found", "exists", "present", "good", "fine"];
 const NO_RESPONSE: [&str; 5] = ["timeout", "timed_out", "error", "failed", "unknown"];
 
 /// The first read that returns a word in a column.
@@ -32,16 +33,12 @@ pub(super) fn is_null(value: &Form) -> bool {
     is_among(value, &["none", "nil", "null", "undefined", "nan"])
 }
 
-/// Whether a read may return this if no write has taken effect: a number, or a word for nothing.
-pub(super) fn may_be_initial(result: &Form) -> bool {
-    let Form::String(text) = result else { return true };
-    let word = Form::String(text.trim_matches(|letter: char| !letter.is_alphabetic()).to_owned());
-    is_empty(&word)
-        || is_null(&word)
-        || is_among(&word, &NOTHING_FOUND)
-        || is_among(&word, &["absent", "miss", "unset", "n/a", "na"])
-        || says_missing(&word)
-        || truth(&word) == Some(false)
+/// Whether the result of a read says that it found a value, as `hit` or `GET_OK` does. Any other
+/// result may be the initial value.
+pub(super) fn says_found(result: &Form) -> bool {
+    let words = Vec::from_iter(words(&result.name()).into_iter().map(Form::String));
+    words.iter().any(|word| says_success(word) || is_among(word, &FOUND))
+        && !words.iter().any(|word| is_among(word, &["no", "not", "none", "nothing"]))
 }
 
 impl StatusWords {

@@ -17,6 +17,11 @@ pub enum Call {
         to: String,
         swapped: bool,
     },
+    /// A read that misses the last write. Its record also has the value that the test expected.
+    Lost {
+        expected: String,
+        initial: Option<&'static str>,
+    },
     /// A read without a response.
     TimedOut,
     Acquire {
@@ -54,6 +59,19 @@ pub fn of_store(rng: &mut TestRng, old: String) -> Vec<Call> {
     };
     calls.extend([update, Call::Get { found }]);
     calls
+}
+
+/// Calls on a store that loses every write, so that each read finds the initial value.
+pub fn of_lossy_store(rng: &mut TestRng) -> Vec<Call> {
+    let initial = [None, None, Some("None"), Some("init")][rng.below(4)];
+    let round = |n| {
+        let value = format!("v{n}");
+        [
+            Call::Put { value: value.clone(), previous: None },
+            Call::Lost { expected: value, initial },
+        ]
+    };
+    (0..1 + rng.below(4)).flat_map(round).collect()
 }
 
 /// Calls on a mutex, which is granted twice at the end.

@@ -34,8 +34,9 @@ fn follow_all(seed: u64, followed: &mut BTreeSet<Cause>) -> Result<(), String> {
     let rng = &mut TestRng::new(seed);
     let recorder = Recorder::random(rng);
     let old = recorder.value(rng);
-    let (object, values, calls) = match seed % 20 {
+    let (object, values, calls) = match seed % 25 {
         0 => ("mutex", Values::Any, calls::of_mutex()),
+        1..=5 => ("kv", Values::Texts, calls::of_lossy_store(rng)),
         _ => ("kv", Values::Texts, calls::of_store(rng, old)),
     };
     let is_obscure = calls.iter().rev().take(2).any(|call| recorder.obscures(call));
@@ -85,11 +86,11 @@ fn check(histories: usize) {
 
 #[test]
 fn no_advice_makes_a_violated_history_hold() {
-    check(60);
+    check(75);
 }
 
 #[test]
 #[ignore = "slow"]
 fn no_advice_makes_one_of_many_violated_histories_hold() {
-    check(1_000);
+    check(1_250);
 }

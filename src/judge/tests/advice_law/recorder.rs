@@ -48,6 +48,8 @@ pub struct Recorder {
     /// Whether other calls have `false` in that field, as in a struct of Go.
     has_zero_values: bool,
     times: Times,
+    /// Whether a read that has found a value has the status `hit` in `result`.
+    marks_hits: bool,
 }
 
 fn one_of<T: Clone>(rng: &mut TestRng, all: &[T]) -> T {
@@ -94,6 +96,7 @@ impl Recorder {
             has_zero_values: swap.0 != "result" && rng.percent(50),
             swap,
             times: one_of(rng, &[Usual, Usual, Usual, Renamed, Shadowed, Duration, Mixed]),
+            marks_hits: found == "value" && rng.percent(50),
         }
     }
 
@@ -108,6 +111,9 @@ impl Recorder {
         let (function, mut fields) = match call {
             Call::Get { found: Some(value) } => ("get", vec![(self.found, json!(value))]),
             Call::Get { found: None } => ("get", vec![self.missing.clone()]),
+            Call::Lost { expected, initial } => {
+                ("get", vec![(self.argument, json!(expected)), ("result", json!(initial))])
+            }
             Call::TimedOut => ("get", vec![self.timeout.clone()]),
             Call::Put { value, previous } => {
                 let result = match (self.put, previous) {
@@ -128,6 +134,9 @@ impl Recorder {
             Call::Acquire { granted: false } => ("acquire", vec![("result", json!(409))]),
             Call::Release => ("release", Vec::new()),
         };
+        if self.marks_hits && matches!(call, Call::Get { found: Some(_) }) {
+            fields.push(("result", json!("hit")));
+        }
         if self.has_zero_values && ["get", "put"].contains(&function) {
             fields.push((self.swap.0, json!(false)));
         }
