@@ -57,7 +57,8 @@ pub(super) fn purpose(name: &str) -> Option<Purpose> {
         "result" | "results" | "res" | "ret" | "retval" | "returnvalue" | "returned" | "return"
         | "response" | "resp" | "reply" | "output" | "out" | "val" | "value" | "values"
         | "answer" | "got" | "read" | "readvalue" | "observed" | "data" | "item" | "swapped"
-        | "applied" | "sum" | "balances" => Purpose::Result,
+        | "applied" | "sum" | "balances" | "actual" | "actualvalue" | "observedvalue"
+        | "returnedvalue" => Purpose::Result,
         "err" | "errno" | "errmsg" | "errcode" | "failure" => Purpose::Error,
         "timeout" | "timedout" | "fail" | "failed" | "aborted" | "cancelled" | "canceled"
         | "unknown" | "indeterminate" => Purpose::Failure,

@@ -121,3 +121,14 @@ fn only_a_known_status_leads_to_advice_on_the_value() {
     table("", &["write,,,a,", "read,,,a,a", "read,,,a,"])
         .assert_says("register", &[": violated", "what the test expected", "!move it"]);
 }
+
+#[test]
+fn an_expected_value_does_not_replace_the_actual_one() {
+    for name in ["actual", "actual_value", "observedValue", "returned_value"] {
+        let read = format!("'op':'read','value':1,'{name}':2");
+        let history = records(&["'op':'write','value':1", &read]);
+        history.assert_says("register", &["refused: history:2"]);
+        advised(history, "register", &format!("result={name}"))
+            .assert_says("register", &[": violated"]);
+    }
+}
