@@ -117,7 +117,10 @@ fn emit(
     sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
     let fields = serde_json::Deserializer::from_str(text).deserialize_map(Line::default());
-    let (fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
+    let (mut fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
+    if let Some(AsEdn(time)) = &mut fields.time {
+        fractions::restore_rounded(time, text);
+    }
     emit_parsed(line, fields, other, watch, sink)
 }
 

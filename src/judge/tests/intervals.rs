@@ -101,3 +101,20 @@ fn a_duration_that_omits_digits_causes_a_warning() {
             .assert_says("register", &["omits digits, first on line 2"]);
     }
 }
+
+#[test]
+fn rounded_timestamps_are_refused_in_json() {
+    for text in [
+        r#"{"op":"write","value":3E+09,"start": @ ,"end":null}"#,
+        r#"{"op":"write","value":3E+09,"start":1,"end":@}"#,
+        r#"{"process":0,"type":"invoke","f":"write","value":3E+09,"time":@}"#,
+    ] {
+        let history = |time| Recording::of(&text.replace('@', time));
+        for time in ["1.77236E+09", "1.77236e+12", "1.77E+18"] {
+            history(time).assert_says("register", &["refused: history:1", time]);
+        }
+        for time in ["1772360000", "1772360000.0", "1.772360000E+09", "1.77235920025e+18"] {
+            history(time).assert_says("register", &["1 call,"]);
+        }
+    }
+}
