@@ -327,6 +327,7 @@ impl<'a> Records<'a> {
         }
         notes.extend(columns.decimals.warnings());
         notes.extend(calls.intervals.notes(columns));
+        notes.extend(order::on_equal_times(&calls.all));
         notes.extend(columns.remarks.notes());
         for mapping in &columns.fields.mappings {
             let (role, path) = (mapping.role.name(), &mapping.path);

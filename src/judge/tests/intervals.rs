@@ -118,3 +118,12 @@ fn rounded_timestamps_are_refused_in_json() {
         }
     }
 }
+
+#[test]
+fn one_time_for_all_calls_causes_a_warning() {
+    for time in ["0", "1772360000", "2026-03-01T10:00:00Z"] {
+        let text = "client,op,value,result,start,end\n0,write,1,,@,@\n1,read,,,@,@\n";
+        Recording::of(&text.replace('@', time))
+            .assert_says("register", &["Warning: all calls have the same time"]);
+    }
+}

@@ -52,6 +52,15 @@ pub(super) fn sort(records: &mut [Record]) {
     }
 }
 
+/// The warning for several calls that all begin and end at one time.
+pub(super) fn on_equal_times(records: &[Record]) -> Option<String> {
+    let [Record { invoked: time, .. }, _, ..] = records else { return None };
+    let warning = "Warning: all calls have the same time, so those of different clients count as \
+                   concurrent. If the times are rounded or unset, record them with all digits.";
+    let are_equal = records.iter().all(|record| record.invoked == *time && record.end() == *time);
+    are_equal.then(|| warning.to_owned())
+}
+
 /// Gives numbers to the clients with these names.
 pub(super) fn number_clients(records: &mut [Record], names: &BTreeMap<String, u32>) -> Names {
     let mut taken = BTreeSet::new();
