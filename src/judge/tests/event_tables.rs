@@ -72,3 +72,11 @@ fn a_quoted_event_that_begins_like_a_comment_is_read() {
     Recording::of("process,type,f,value\n#1, \"invoke\", \"read\",\n#1, \"ok\", \"read\", 1\n")
         .assert_says("register", &[": violated"]);
 }
+
+#[test]
+fn a_table_of_events_needs_neither_values_nor_an_extension() {
+    let rows = "0,invoke,acquire\n0,ok,acquire\n1,invoke,acquire\n1,ok,acquire\n";
+    for header in ["process,type,f", "Client,Event,Op"] {
+        Recording::of(&format!("{header}\n{rows}")).assert_says("mutex", &[": violated"]);
+    }
+}

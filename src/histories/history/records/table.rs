@@ -84,7 +84,12 @@ impl Table {
                 }
                 let score = (roles.len(), !is_marked(&row), names.len());
                 let is_data = names.iter().any(|name| name.starts_with(char::is_numeric));
-                if (is_named_as_table && !is_data || roles.len() >= FEWEST_COLUMNS)
+                // The type of an event is no role of a record.
+                let has_type = names.iter().any(|name| {
+                    name.eq_ignore_ascii_case("type") || name.eq_ignore_ascii_case("event")
+                });
+                let known = roles.len() + usize::from(has_type && roles.contains(&Role::Function));
+                if (is_named_as_table && !is_data || known >= FEWEST_COLUMNS)
                     && best.is_none_or(|(highest, _)| highest < score)
                 {
                     best = Some((
