@@ -80,3 +80,14 @@ fn a_table_of_events_needs_neither_values_nor_an_extension() {
         Recording::of(&format!("{header}\n{rows}")).assert_says("mutex", &[": violated"]);
     }
 }
+
+#[test]
+fn the_time_of_an_event_may_have_another_name() {
+    for name in ["Timestamp", "ts"] {
+        let file = |rows| format!("{name},process,type,f,value\n{rows}");
+        let read = file("3,1,invoke,read,\n4,1,ok,read,\n");
+        let write = file("1,0,invoke,write,1\n2,0,ok,write,1\n");
+        Recording::of_files(&[("a", &read), ("b", &write)])
+            .assert_says("register", &[": violated", "!Warning"]);
+    }
+}

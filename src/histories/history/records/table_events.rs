@@ -33,21 +33,28 @@ pub(in crate::history) fn events_of_table(
     columns.decimals = Decimals::new(watch.operations.values, true);
     let mut abbreviated = None;
     table.rows(text, &mut columns, &mut |columns, row| {
-        let is_time = |cell: &&Cell| columns.all[cell.column].path.eq_ignore_ascii_case("time");
+        let time = time_column(columns);
+        let is_time = |cell: &&Cell| time == Some(cell.column);
         if row.cells.iter().find(is_time).is_some_and(|cell| omits_digits(&cell.value)) {
             abbreviated.get_or_insert(row.line);
         }
         let (fields, other) =
-            fields_of(row, table, columns).map_err(|why| faulty(row.line, why))?;
+            fields_of(row, table, time, columns).map_err(|why| faulty(row.line, why))?;
         emit_parsed(row.line, fields, other, watch, sink)
     })?;
     let notes = columns.remarks.notes().chain(columns.decimals.warnings());
     Ok(notes.chain(abbreviated.map(on_omitted_digits)).collect())
 }
 
+fn time_column(columns: &Columns<'_>) -> Option<usize> {
+    let named = |name| columns.all.iter().position(|column| column.path.eq_ignore_ascii_case(name));
+    ["time", "timestamp", "ts"].into_iter().find_map(named)
+}
+
 fn fields_of<'a>(
     row: &Row,
     table: Table,
+    time_column: Option<usize>,
     columns: &'a Columns<'_>,
 ) -> Result<(Line<AsEdn>, Undefined<'a>), String> {
     let (mut line, mut other) = (Line::default(), Undefined::default());
@@ -75,7 +82,7 @@ fn fields_of<'a>(
             _ if function == Some(*column) => line.f = Some(word()),
             _ if key == Some(*column) => line.key = copy(),
             _ if argument == Some(*column) => line.value = copy(),
-            "time" => line.time = Some(AsEdn(time(value, table))),
+            _ if time_column == Some(*column) => line.time = Some(AsEdn(time(value, table))),
             "index" => line.index = copy(),
             "node" => line.node = copy(),
             "session" => line.session = Some(word().parse().map_err(|_| wrong("a number"))?),
