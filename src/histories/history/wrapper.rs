@@ -22,6 +22,14 @@ fn listed<'a>(mut paths: impl Iterator<Item = &'a String>) -> String {
     Vec::from_iter(first).join(", ") + paths.next().map_or("", |_| " and others")
 }
 
+/// Whether the object at `path` is a call, and has most fields of the calls in `list`.
+fn is_single_call(path: &str, paths: &[String], list: &List, fields: &Fields) -> bool {
+    let within = |other: &String| Some(other.strip_prefix(path)?.strip_prefix('.')?.to_owned());
+    let names = Vec::from_iter(paths.iter().filter_map(within));
+    let shared = names.iter().filter(|name| list.names.contains(name)).count();
+    2 * shared > list.names.len() && is_call(&names, fields)
+}
+
 impl Wrapper {
     /// Finds the wrapper with which a text begins, if it has one.
     ///
@@ -47,6 +55,9 @@ impl Wrapper {
         let cause = match candidates[..] {
             _ if !is_closed => "is not closed: the file may be cut off",
             _ if is_followed => "more follows it: put all calls into one list",
+            [list] if paths.iter().any(|path| is_single_call(path, &paths, list, fields)) => {
+                "a call stands beside the list: put all calls into one list, and save only that"
+            }
             [list] if suggest_call(&list.names, fields) => {
                 paths.retain(|path| !format!("{}.", list.path).starts_with(&format!("{path}.")));
                 paths.retain(|path| others.iter().all(|other| other.path != *path));

@@ -79,3 +79,14 @@ fn a_setting_may_have_the_name_of_a_function() {
             .assert_says("register", &[": violated", "the list `operations`"]);
     }
 }
+
+#[test]
+fn a_call_beside_the_list_is_not_ignored() {
+    let read = "{'client':1,'op':'read','result':'a','start':7,'end':8}";
+    for beside in [format!("'final_read':{read}"), format!("'pending':{{'1':{read}}}")] {
+        wrapped(&format!("{{'ops':@,{beside}}}"), RECORDS)
+            .assert_says("register", &["refused", "a call stands beside the list"]);
+    }
+    wrapped("{'ops':@,'run':{'f':1,'start':0,'end':9}}", RECORDS)
+        .assert_says("register", &[": violated"]);
+}
