@@ -101,3 +101,10 @@ fn a_failure_counts_in_a_field_that_is_about_other_calls() {
         }
     }
 }
+
+#[test]
+fn a_declared_result_of_writes_does_not_hide_a_hit() {
+    table("", &["write,,,a,written", "write,,,b,written", "read,,,a,hit"])
+        .fields("ok=result:written,result=value")
+        .assert_says("register", &[": violated"]);
+}

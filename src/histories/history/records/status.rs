@@ -10,7 +10,7 @@ use super::fields::{is_same, plain};
 use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use super::scope::{Class, Exemption, Scopes};
-use super::status_words::is_null;
+use super::status_words::{is_null, says_found};
 use crate::history::edn::Form;
 use crate::history::field_names::{self, Meaning, Purpose, SILENT, truth};
 
@@ -125,6 +125,10 @@ impl Statuses {
                     None => self.doubt(cell, row.line, false),
                 },
                 None if of_read == Some(cell.column) => self.of_status(cell, row.line, observes),
+                // A declaration about the results of updates must not make this read unknown.
+                None if observes && column.is_displaced_result && says_found(&cell.value) => {
+                    continue;
+                }
                 None if !is_in_scope && reports_failure(cell, row) => {
                     self.doubt(cell, row.line, false)
                 }
