@@ -71,7 +71,8 @@ pub fn of_lossy_store(rng: &mut TestRng) -> Vec<Call> {
             Call::Lost { expected: value, initial },
         ]
     };
-    (0..1 + rng.below(4)).flat_map(round).collect()
+    // The first write may be recorded without a return, and then need not take effect.
+    (0..2 + rng.below(3)).flat_map(round).collect()
 }
 
 /// Calls on a mutex, which is granted twice at the end.
