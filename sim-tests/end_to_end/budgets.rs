@@ -3,7 +3,9 @@
 use seedbed::check::CheckOptions;
 use seedbed::check::reduce::Reduce;
 use seedbed::prelude::*;
-use seedbed::scenario::AnyScenario;
+use seedbed::run::Runner;
+use seedbed::scenario::{AnyScenario, Clocks};
+use seedbed::simulate::SimulateOptions;
 
 const AGREE: &str = "without a crash, the replicas agree";
 
@@ -98,4 +100,27 @@ fn a_condition_may_panic_with_budgets_that_its_run_does_not_have() {
         true
     });
     assert_verdict(scenario, "holds");
+}
+
+#[test]
+fn a_condition_sees_each_fault_of_a_run_on_madsim_and_no_other() {
+    let is_calm = |it: &System<'_, Replica>| it.left == it.instance.params.faults;
+    let plain = lossy(Sends::Repeatedly).losses(0).deployable();
+    let timed = plain.clone().clocks(Clocks::Perfect).delay(0..=1).horizon(8).jump(1);
+    let options = SimulateOptions {
+        seeds: 0..20,
+        jobs: 1,
+        until_failure: false,
+        refine: 0,
+        check_determinism: false,
+        progress: false,
+    };
+    for world in [plain.clone().pauses(1), plain.partitions(1), timed.jumps(1)] {
+        for scenario in [world.clone().always("calm", is_calm), world.in_the_end("calm", is_calm)] {
+            let scenario = AnyScenario::from(scenario);
+            let report = scenario.simulate(&scenario.small, Runner::Madsim, &options).unwrap();
+            assert!((1..20).contains(&report.faulty), "{report}");
+            assert_eq!(report.violations.len() as u64, report.faulty, "{report}");
+        }
+    }
 }

@@ -17,7 +17,8 @@ use crate::world::{
 };
 
 use super::ClusterRun;
-use super::madsim::{ACTIONS_WAITED, End};
+use super::madsim::ACTIONS_WAITED;
+use super::visible_budgets::VisibleBudgets;
 
 /// Runs one seed on madsim, and checks the scenario's properties on the resulting log.
 ///
@@ -55,7 +56,7 @@ pub(super) fn judged(cluster: &ClusterRun) -> Run {
     };
     if let Ok(refined) = refined_path(world, log) {
         run.outcomes = outcomes(world.machine(), &refined.world.system);
-        check(&refined, end, &mut run);
+        check(&refined, cluster, &mut run);
     }
     if run.finding.is_none() && !world.may_block && !finished {
         if matches!(end.prospect, Prospect::Stuck | Prospect::Repeats) {
@@ -79,14 +80,15 @@ fn faults(mut counted: Budgets) -> BTreeMap<&'static str, u64> {
 
 /// Checks a refined path: every state, the history at its end, and the state in which its last
 /// world is quiescent.
-fn check(refined: &RefinedPath, end: &End, run: &mut Run) {
+fn check(refined: &RefinedPath, cluster: &ClusterRun, run: &mut Run) {
+    let (end, budgets) = (&cluster.end, VisibleBudgets::of(cluster));
     let evaluator = Evaluator::new(&run.world);
     let start = World::initial_with(&run.world, &refined.path[0].choices);
     let (mut world, _) = start.expect("a refined path begins with a start");
     let mut evidence = RunEvidence::default();
     evidence.note_nodes(&world.system);
-    run.finding = check_state(&evaluator, &world.system, None);
-    for action in &refined.path[1..] {
+    run.finding = check_state(&evaluator, &budgets.system_after(0, &world.system), None);
+    for (index, action) in refined.path.iter().enumerate().skip(1) {
         if run.finding.is_some() {
             return;
         }
@@ -98,10 +100,14 @@ fn check(refined: &RefinedPath, end: &End, run: &mut Run) {
             }
         }
         evidence.note_nodes(&world.system);
-        run.finding = check_state(&evaluator, &world.system, action.node());
+        run.finding =
+            check_state(&evaluator, &budgets.system_after(index, &world.system), action.node());
     }
+    world.system = world.system.with_budgets(budgets.at_end);
+    world.system.instance = budgets.instance;
     if run.finding.is_none() {
-        run.finding = evaluator.history(run.world.machine(), &world.system.history);
+        let of_history = || evaluator.history(run.world.machine(), &world.system.history);
+        run.finding = check_state(&evaluator, &world.system, None).or_else(of_history);
     }
     run.skipped = evidence.skipped(&world.system, &|n| evaluator.evaluations(n));
     if evaluator.undecided() > 0 {

@@ -98,6 +98,8 @@ mod recording;
 mod sockets;
 #[cfg(not(madsim))]
 mod tcp;
+#[cfg(madsim)]
+mod visible_budgets;
 
 #[cfg(madsim)]
 pub use self::hosted::hosted;

@@ -70,8 +70,11 @@ impl System {
         }
     }
 
+    /// A copy of this system in which these budgets are left, also for properties.
+    #[doc(hidden)]
     #[inline(never)]
-    fn with_budgets(&self, budgets: Budgets) -> System {
+    #[must_use]
+    pub fn with_budgets(&self, budgets: Budgets) -> System {
         let mut copy = self.clone();
         copy.set_budgets(budgets);
         copy.forfeited = None;
