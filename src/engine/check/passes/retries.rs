@@ -64,10 +64,12 @@ fn with_reused_identifiers(
 ) -> Result<SearchResult, String> {
     let covering = search(&Space::covering(reused));
     let has_whole_runs = reused.wants_answers() || reused.liveness().next().is_some();
+    // The covering search loses and duplicates no repeatable message.
+    let is_enough = !has_whole_runs && !reused.sees_idle_link_faults() || reused.timed();
     match &covering.verdict {
         CheckOutcome::Violated(violation) if violation.limit().is_some() => Err(finding(&covering)),
         CheckOutcome::Incomplete { .. } => Err(finding(&covering)),
-        CheckOutcome::Holds if !has_whole_runs || reused.timed() => Ok(covering),
+        CheckOutcome::Holds if is_enough => Ok(covering),
         CheckOutcome::Vacuous { .. } => Ok(covering),
         CheckOutcome::Holds | CheckOutcome::Violated(_) => {
             let space = Space::with(reused, Resends::Counted);
