@@ -1,6 +1,9 @@
 //! Gossip with a random peer converges if the scenario declares that choice fair.
 
+use seedbed::check::CheckOptions;
+use seedbed::check::scale::{Checkpoint, Scale};
 use seedbed::prelude::*;
+use seedbed::report::fault_matrix::{Exhausted, Fault, FaultMatrixOptions};
 use seedbed::scenario::{AnyScenario, Clocks};
 
 use super::assert_says;
@@ -68,4 +71,30 @@ fn the_cycle_of_a_real_bug_takes_all_values() {
         assert_says(&report, &["violates", "n2 gets", "ignored", "Gossip(false)"]);
         assert!(!report.to_string().contains(".fair_choices("));
     }
+}
+
+#[test]
+fn a_checkpoint_gives_the_verdict_for_the_choices_that_are_fair_now() {
+    for gossip in worlds() {
+        let folder = tempfile::tempdir().unwrap();
+        for (run, is_fair) in [true, true, false, true].into_iter().enumerate() {
+            let open = if run == 0 { Checkpoint::create } else { Checkpoint::resume };
+            let scale = Scale::default().saved(open(folder.path(), "a search", (0, 1)).unwrap());
+            let scenario = AnyScenario::from(gossip.clone().fair_choices(move |_| is_fair));
+            let options = CheckOptions { states_max: Some(500_000), ..CheckOptions::default() };
+            let report = scenario.check_with((&scenario.small, None), options, &scale);
+            assert_eq!(report.unwrap().verdict.word() == "holds", is_fair);
+            assert!(run != 1 || scale.stale().is_none(), "{:?}", scale.stale());
+        }
+    }
+}
+
+#[test]
+fn a_cell_of_the_guarantee_matrix_has_the_lasso_of_its_check() {
+    let [_, timed, _] = worlds();
+    let scenario = AnyScenario::from(timed.losses(0).fifo().with_bug(Deaf));
+    let checked = scenario.check(&scenario.small, CheckOptions::default()).expect("it fits");
+    let options = FaultMatrixOptions { seeds: 0, states_max: 100_000 };
+    let Exhausted::Breaks(cell) = scenario.exhaust(Fault::None, options) else { panic!() };
+    assert_eq!(cell.trace, checked.trace);
 }

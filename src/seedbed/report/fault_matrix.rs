@@ -380,7 +380,9 @@ pub fn exhaust(
         CheckOutcome::Holds | CheckOutcome::Vacuous { .. } => Exhausted::Holds(found.states),
 
         CheckOutcome::Violated(violation) => {
-            let (trace, cycle) = words_with_ending(&instance, &found.trace, Some(&violation));
+            // A lasso has its ending.
+            let unfinished = found.cycle.is_none().then_some(&violation);
+            let (trace, cycle) = words_with_ending(&instance, &found.trace, unfinished);
             let Finding { property, reason, .. } = violation;
             let (params, cycle) = (instance.params.clone(), found.cycle.or(cycle));
             let cell = BrokenCell { property, reason, trace, params, seed: None, cycle };

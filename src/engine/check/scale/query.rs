@@ -52,6 +52,7 @@ pub(super) enum Query {
     Lane { msg: Key },
     Reset { msg: Key },
     MeansUnknown { op: Key, ret: Key },
+    IsFair(SavedInput),
 }
 
 /// All that a step of a handler can read.
@@ -113,7 +114,7 @@ impl SavedStep {
 }
 
 #[derive(Hash, Serialize, Deserialize)]
-enum SavedInput {
+pub(super) enum SavedInput {
     Boot,
     Recv { from: NodeId, msg: Key },
     Fired { timer: Key },
@@ -122,7 +123,7 @@ enum SavedInput {
 }
 
 impl SavedInput {
-    fn new(keys: &mut impl Keys, input: Input) -> SavedInput {
+    pub fn new(keys: &mut impl Keys, input: Input) -> SavedInput {
         match input {
             Input::Boot => SavedInput::Boot,
             Input::Recv(from, msg) => SavedInput::Recv { from, msg: keys.key(msg) },
@@ -132,7 +133,7 @@ impl SavedInput {
         }
     }
 
-    fn restore(&self, values: &impl Values) -> Option<Input> {
+    pub fn restore(&self, values: &impl Values) -> Option<Input> {
         Some(match *self {
             SavedInput::Boot => Input::Boot,
             SavedInput::Recv { from, msg } => Input::Recv(from, values.value(msg)?),

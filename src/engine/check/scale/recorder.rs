@@ -24,9 +24,9 @@ use crate::world::{
 use crate::{delegate, forward_settings, released_steps};
 
 use super::query::{
-    Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedNode, SavedStep,
-    attempt_answer, call_answer, fault_timer_answer, final_call_answer, flag_answer, lane_answer,
-    layered_answer, reset_answer, step_answer, watch_answer,
+    Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedInput, SavedNode,
+    SavedStep, attempt_answer, call_answer, fault_timer_answer, final_call_answer, flag_answer,
+    lane_answer, layered_answer, reset_answer, step_answer, watch_answer,
 };
 
 /// A model that behaves like another one, and keeps a log.
@@ -273,6 +273,11 @@ impl Model for Recorder {
         self.record(query, result, |attempt| attempt_answer(keys, *attempt))
     }
 
+    fn is_fair(&self, input: Input) -> bool {
+        let query = Query::IsFair(SavedInput::new(&mut self.keys(), input));
+        self.record(query, attempt(|| self.inner.is_fair(input)), |is_fair| flag_answer(*is_fair))
+    }
+
     delegate! {
         fn compare(sort: Sort, one: u32, other: u32) -> Ordering;
         fn same_kind(sort: Sort, one: u32, other: u32) -> bool;
@@ -288,7 +293,6 @@ impl Model for Recorder {
         fn keeps_states() -> bool;
         fn disagreement() -> Option<String>;
         fn clock_use() -> ClockUse;
-        fn is_fair(input: Input) -> bool;
         fn depends_on_horizon() -> bool;
         fn is_deployable() -> bool;
         fn write(sort: Sort, number: u32) -> Vec<u8>;

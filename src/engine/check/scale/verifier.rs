@@ -119,6 +119,7 @@ impl Verifier {
             Query::MeansUnknown { op, ret } => {
                 flag_answer(model.means_unknown(self.value(*op)?, self.value(*ret)?))
             }
+            Query::IsFair(input) => flag_answer(model.is_fair(input.restore(self)?)),
             Query::IsRare { timer } => flag_answer(model.is_rare(self.value(*timer)?)),
         })
     }
@@ -165,6 +166,7 @@ fn difference(query: &Query) -> String {
         Query::FaultTimer { .. } => "the set of fault timers has changed".to_owned(),
         Query::Lane { .. } | Query::Reset { .. } => "the lane of a message has changed".to_owned(),
         Query::MeansUnknown { .. } => "other replies now mean an unknown outcome".to_owned(),
+        Query::IsFair(_) => "the set of fair choices has changed".to_owned(),
         Query::IsRare { .. } => "the set of rare timers has changed".to_owned(),
     }
 }
