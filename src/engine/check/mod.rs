@@ -87,6 +87,7 @@ mod worker;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use serde::{Deserialize, Serialize};
 
@@ -214,7 +215,7 @@ pub struct CountedCopies {
 /// If the options select one of stateright's searches. `seedbed::stateright::check` runs those.
 #[doc(hidden)]
 pub fn model_check(instance: &Arc<Instance>, options: CheckOptions) -> SearchResult {
-    model_check_watched(instance, options, None, &|_| false)
+    model_check_watched(instance, options, None, Watch::NONE)
 }
 
 /// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
@@ -229,13 +230,22 @@ pub fn model_check_with(
     options: CheckOptions,
     scale: &scale::Scale,
 ) -> SearchResult {
-    model_check_watched(instance, options, Some(scale), &|_| false)
+    model_check_watched(instance, options, Some(scale), Watch::NONE)
 }
 
-/// Is called between two levels of each search of a check, with the transitions of the last one.
-/// Returns whether the search is to end, with [`Stop::Superseded`].
+/// How a caller ends the searches of a check early, with [`Stop::Superseded`].
+#[derive(Clone, Copy)]
 #[doc(hidden)]
-pub type Watch<'a> = &'a dyn Fn(usize) -> bool;
+pub struct Watch<'a> {
+    /// Gets the transitions of each level, and returns whether the search ends there.
+    pub after_level: &'a dyn Fn(usize) -> bool,
+    /// A flag with which another thread ends the search within a level.
+    pub is_cancelled: Option<&'a Arc<AtomicBool>>,
+}
+
+impl Watch<'_> {
+    const NONE: Self = Watch { after_level: &|_| false, is_cancelled: None };
+}
 
 /// [`model_check`], or with a `scale` [`model_check_with`], for a caller that may end it early.
 ///

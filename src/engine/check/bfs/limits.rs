@@ -43,6 +43,8 @@ impl Bfs {
     pub(super) fn exceeded_limit(&self) -> Option<Stop> {
         if let Some(limit) = self.transition_limit(self.transitions.load(Ordering::Relaxed)) {
             return Some(limit);
+        } else if self.is_cancelled.as_ref().is_some_and(|it| it.load(Ordering::Relaxed)) {
+            return Some(Stop::Superseded);
         }
         let bytes_max = self.options.bytes_max;
         let is_short = |bytes| process::check_resources(bytes_max, bytes).is_err();

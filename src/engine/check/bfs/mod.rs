@@ -20,7 +20,7 @@ mod scan;
 mod worker;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use crate::check::Stop;
 use crate::process::Progress;
@@ -86,6 +86,8 @@ pub struct Bfs {
     /// The number of successors up to which every state is audited.
     full_audit_transitions: usize,
     stopped: AtomicBool,
+    /// Set by another thread once the result is no longer needed.
+    pub(super) is_cancelled: Option<Arc<AtomicBool>>,
     /// The limit because of which it stopped. Memory may be free again afterwards.
     reached_limit: OnceLock<Stop>,
     /// A difference between the cache and the interpreter, if there is one.
@@ -120,6 +122,7 @@ impl Bfs {
             is_cut: false,
             full_audit_transitions: FULL_AUDIT_TRANSITIONS,
             stopped: AtomicBool::new(false),
+            is_cancelled: None,
             reached_limit: OnceLock::new(),
             audit_failure: Mutex::default(),
         };

@@ -83,7 +83,7 @@ struct Search<'a> {
 /// # Panics
 /// If the options name one of stateright's searches.
 pub fn search_space(space: &Space, options: CheckOptions) -> SearchResult {
-    search_with(space, options, &Scale::default(), &|_| false)
+    search_with(space, options, &Scale::default(), Watch::NONE)
 }
 
 /// Runs [`search_space`] with more than the memory of one process, or with a watch.
@@ -286,7 +286,8 @@ impl Search<'_> {
                 self.exhausted = !by_fingerprint && !self.resends.gives_up;
                 return self.verdict_on_states(by_fingerprint);
             }
-            let is_superseded = (self.watch)(self.counts.transitions.saturating_sub(before));
+            let is_superseded =
+                (self.watch.after_level)(self.counts.transitions.saturating_sub(before));
             if self.peers.scale.all(is_superseded).contains(&true) {
                 return Levels::Stopped(Stop::Superseded);
             }
@@ -334,6 +335,7 @@ impl Search<'_> {
         let starts = self.peers.own(starts);
         let storage_mode = self.peers.scale.storage_mode(self.shared);
         self.bfs.begin(options, storage_mode, starts.iter().cloned());
+        self.bfs.is_cancelled = self.watch.is_cancelled.cloned();
         self.commit_counts();
         starts
     }

@@ -14,7 +14,7 @@ use crate::check::liveness::on_the_fly::DepthFirst;
 use crate::check::scale::link::Scale;
 use crate::check::space::Livelock;
 use crate::check::state::shared::MARKS_MAX;
-use crate::check::{CheckOptions, CheckOutcome, Stop};
+use crate::check::{CheckOptions, CheckOutcome, Stop, Watch};
 use crate::world::{Liveness, unanswered_calls};
 
 use super::conclusion::{Conclusion, incomplete};
@@ -188,7 +188,7 @@ impl Search<'_> {
         let (space, scale) = (&self.shared.space, self.peers.scale);
         self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);
         let own = (scale.place().0 == 0).then(|| {
-            let found = search_once(self.shared, options, &Scale::default(), &|_| false)
+            let found = search_once(self.shared, options, &Scale::default(), Watch::NONE)
                 .0
                 .expect("it has states");
             let verdict = match found.verdict {
