@@ -2,6 +2,7 @@
 //! correct scenario holds or is refused. `verdicts/claimed_faults.rs` does the same for faults.
 
 use seedbed::check::CheckOptions;
+use seedbed::report::fault_matrix::Fault;
 use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, Expect, Params, named};
 
@@ -80,4 +81,24 @@ fn a_refusal_names_its_rule() {
         let refusal = world(scenario, &scenario.small, setting).expect_err("it is refused");
         assert!(refusal.contains(rule), "{refusal}");
     }
+}
+
+/// Some goals are owed only without faults, and few seeds of a large world have none.
+#[test]
+#[ignore = "slow"]
+fn no_correct_scenario_misses_a_goal_in_seeds_without_faults() {
+    let mut simulated = 0;
+    for scenario in models::scenarios() {
+        let calm = Fault::None.alone(&scenario.large).expect("it needs no budget");
+        let calm = Params { links: scenario.large.links, ..calm };
+        if scenario.expect(&scenario.large) == Expect::Holds
+            && scenario.instance(&calm).liveness().next().is_some()
+        {
+            let report = scenario.simulate(&calm, Runner::Fast, &until_failure(0..40));
+            let report = report.expect("it can be simulated");
+            assert!(report.violations.is_empty(), "{report}");
+            simulated += 1;
+        }
+    }
+    assert!(simulated > 20, "{simulated}");
 }

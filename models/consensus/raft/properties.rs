@@ -81,11 +81,15 @@ impl Server {
             ChangeMembers(_, new) => Some(Configuration(vec![set(new)])),
             _ => None,
         });
-        // A transfer is ordered only from the leader of term 1, which a split vote may prevent.
-        let has_skipped_term = self.log.entry(0).is_some_and(|(term, _)| *term > 1);
+        // Only the leader of term 1 is ordered to transfer. A split vote may leave term 1 without
+        // a leader, which a snapshot would hide, and a membership change may remove the leader.
+        let may_lack_leader = self.log.entry(0).is_some_and(|(term, _)| *term > 1)
+            || self.log.start().length > 0
+            || target.is_some();
+        let is_excused = may_lack_leader && self.current_term() > 1;
         let is_done = |order: &Order| match *order {
             ChangeMembers(..) => self.log.members(self.commit_index) == target.as_ref(),
-            TransferLeadership(to) => me == NodeId(to) || has_skipped_term,
+            TransferLeadership(to) => me == NodeId(to) || is_excused,
             StartElection => self.current_term() > 1,
         };
         let is_member = target.iter().all(|members| members.all().any(|member| member == me));
