@@ -1,5 +1,6 @@
 //! Liveness beyond the graph of all states: runs that end, livelocks that count, and fair choices.
 
+mod backoff;
 mod counting;
 mod cycles;
 mod ends;

@@ -108,7 +108,7 @@ fn a_short_search_that_gives_up_makes_its_last_try() {
 #[test]
 fn a_run_that_is_cut_off_before_its_goal_neither_fails_nor_passes() {
     let logging = deaf(true).eventually(DONE, |_| false);
-    assert_says(&logging.simulate(0..2), &["is vacuous", "cut off before its goal"]);
+    assert_says(&logging.simulate(0..2), &["is incomplete", "256 fair rounds", "liveness_view"]);
     logging.liveness_view(|_| ()).violates(DONE).simulate(0..1).assert_violated(DONE);
 }
 
@@ -118,7 +118,8 @@ fn only_a_goal_that_reads_a_clock_is_skipped() {
     let reading = timed.clone().always("early", |it| it.clock(NodeId(0)) < 1 << 30);
     reading.eventually(DONE, has_taken(STEPS + 1)).simulate(0..1).assert_violated(DONE);
     let between_events = timed.eventually(DONE, |it| it.clock(NodeId(0)) == 4);
-    assert_says(&between_events.simulate(0..1), &["is vacuous"]);
+    between_events.simulate(0..1).assert_holds();
+    assert_says(&between_events.horizon(2).simulate(0..1), &["is vacuous"]);
 }
 
 /// What a [`Waiter`] does until it is done.
@@ -134,6 +135,16 @@ enum WaitsFor {
     Panic,
 }
 
+/// A timer whose text also has a greater number, which never changes.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Countdown(u32);
+
+impl std::fmt::Debug for Countdown {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/50000", self.0)
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Waiter {
     attempts: u32,
@@ -141,18 +152,18 @@ struct Waiter {
 }
 
 impl Protocol for Waiter {
-    types!(Config = WaitsFor, Timer = u32);
+    types!(Config = WaitsFor, Timer = Countdown);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
-        ctx.arm(50_000, 1);
+        ctx.arm(Countdown(50_000), 1);
         if let WaitsFor::OneStep = ctx.config {
-            ctx.arm(0, 1_000);
+            ctx.arm(Countdown(0), 1_000);
         }
         Waiter::default()
     }
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
-        let Fired(left) = input else { return };
+        let Fired(Countdown(left)) = input else { return };
         self.attempts += 1;
         let (next, is_done) = match ctx.config {
             WaitsFor::Zero => (left - 1, left == 1),
@@ -162,7 +173,7 @@ impl Protocol for Waiter {
             WaitsFor::Panic => (left, false),
         };
         self.is_done = is_done;
-        if is_done { ctx.disarm(0) } else { ctx.arm(next, 1) }
+        if is_done { ctx.disarm(Countdown(0)) } else { ctx.arm(Countdown(next), 1) }
     }
 }
 
@@ -185,5 +196,22 @@ fn a_wide_choice_that_no_seed_makes_is_not_listed_either() {
 
 #[test]
 fn a_panic_after_the_end_of_a_seed_leaves_it_undecided() {
-    assert_says(&waiter(WaitsFor::Panic).simulate(0..1), &["is incomplete", "after the end"]);
+    assert_says(
+        &waiter(WaitsFor::Panic).simulate(0..1),
+        &["is incomplete", "after the end", "it gives up"],
+    );
+}
+
+#[test]
+fn a_condition_is_also_evaluated_at_the_times_between_two_events() {
+    let timed = Scenario::<Worker>::with_config(1).nodes(1).clocks(Clocks::Perfect).horizon(80);
+    for time in [3, 70] {
+        let is_time = move |system: &System<'_, Worker>| system.now == time;
+        let reached = timed.clone().eventually(DONE, is_time);
+        reached.check().assert_holds();
+        reached.simulate(0..3).assert_holds();
+    }
+    let owed = deaf(false).nodes(1).horizon(10).leads_to(DONE, |it| it.now == 3, |_| false);
+    let trace = owed.simulate(0..1).trace.expect("it fails");
+    assert!(AnyScenario::from(owed).replay(&trace).expect("it is a run").violation.is_some());
 }

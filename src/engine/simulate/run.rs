@@ -529,6 +529,9 @@ impl Simulator {
             if self.judges_state && self.machine.judges_by_clock() {
                 self.run.finding = self.evaluator.system(&*self.machine, &self.system);
             }
+            if !self.goals.is_empty() {
+                self.follow_goals_through_ticks();
+            }
         }
     }
 

@@ -6,13 +6,13 @@ use seedbed_support::plural::counted;
 use serde_json::json;
 
 use crate::run::clockless::WITHOUT_CLOCKS;
-use crate::run::{Agreement, Description};
+use crate::run::{Agreement, Description, Runner};
 use crate::scenario::AnyScenario;
 use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
 use crate::trace::{Trace, svg};
 use crate::world::verify::Violation;
-use crate::world::{Clocks, Settings};
+use crate::world::{Clocks, Goal, Settings};
 
 use super::args::{Replay, node};
 use super::print::coloured;
@@ -29,7 +29,7 @@ struct Run {
     recorded: Option<Option<Violation>>,
     /// What is left of the trace, if that is too little for a run without a violation to be a pass.
     too_little: Option<Kept>,
-    /// A note for each conditional property that the replay does not check.
+    /// Notes on the properties that the replay does not decide.
     unchecked: Vec<String>,
     /// The command to suggest if the run violates a property.
     next: String,
@@ -65,7 +65,12 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
             scenario.name,
             sampling.repeated() + &seed::repeated(runner)
         );
-        let (recorded, too_little, unchecked) = Default::default();
+        let (recorded, too_little) = Default::default();
+        let is_continued = runner == Runner::Fast
+            && Goal::all(&scenario.instantiate(&settings)).any(Goal::is_condition);
+        let note =
+            "liveness may be undecided: `simulate` reports how the run goes on after these steps";
+        let unchecked = Vec::from_iter(is_continued.then(|| note.to_owned()));
         return Ok(Run { scenario, settings, description, recorded, too_little, unchecked, next });
     }
     let file = read(catalogue, &options.what)?;

@@ -6,7 +6,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::saved::with_start;
 use crate::trace::{Trace, followed};
 use crate::world::panics::catch;
-use crate::world::{Goal, Instance, Recurrence, Transition, World};
+use crate::world::{Goal, Instance, Lasso, Recurrence, Transition, World};
 
 use super::novelty::Start;
 use super::suspicion::SuspectedLivelock;
@@ -17,6 +17,14 @@ const STARTS_MAX: usize = 64;
 pub(super) enum MissedGoal {
     Violated(Box<Trace>),
     Suspected(SuspectedLivelock),
+}
+
+/// How a try searches for a run that misses a goal.
+#[derive(Clone, Copy)]
+pub(super) enum Method {
+    /// A random depth-first search of about this many transitions.
+    DepthFirst(usize),
+    ContinuedWalks,
 }
 
 /// The first actions of a run with its start, and the worlds after them.
@@ -34,12 +42,12 @@ fn beginnings(instance: &Arc<Instance>, steps: &[String]) -> Vec<Beginning> {
 }
 
 impl AnyScenario {
-    /// Searches about this many transitions for a run that misses a goal.
+    /// Searches for a run that misses a goal.
     pub(super) fn missed_goal(
         &self,
         (settings, steps): Start<'_>,
         seed: u64,
-        transitions: usize,
+        method: Method,
     ) -> Option<MissedGoal> {
         let whole = self.instantiate(settings);
         let instances = std::iter::once(&whole).chain(whole.conditional().map(|it| it.0));
@@ -47,10 +55,15 @@ impl AnyScenario {
             Vec::from_iter(instances.flat_map(|it| Goal::all(it).map(move |goal| (it, goal))));
         // A broken variant must show the violation that it declares.
         goals.retain(|(_, goal)| whole.expect.violated().is_none_or(|name| name == goal.name));
+        let search = |starts: &[(World, Goal)]| match method {
+            Method::DepthFirst(transitions) => {
+                Goal::search(starts, seed, transitions / goals.len())
+            }
+            Method::ContinuedWalks => Goal::continue_walks(starts, seed),
+        };
         let mut suspected = None;
         for (instance, goal) in &goals {
-            match self.missed(&beginnings(instance, steps), *goal, seed, transitions / goals.len())
-            {
+            match self.missed(&beginnings(instance, steps), *goal, search) {
                 found @ Some(MissedGoal::Violated(_)) => return found,
                 found => suspected = suspected.or(found),
             }
@@ -62,14 +75,13 @@ impl AnyScenario {
         &self,
         beginnings: &[Beginning],
         goal: Goal,
-        seed: u64,
-        transitions: usize,
+        search: impl Fn(&[(World, Goal)]) -> Option<(usize, Lasso)>,
     ) -> Option<MissedGoal> {
         let start = |(_, worlds): &Beginning| {
             Some((worlds.last()?.clone(), catch(|| worlds.iter().fold(goal, Goal::after)).ok()?))
         };
         let starts: Option<Vec<_>> = beginnings.iter().map(start).collect();
-        let (index, lasso) = Goal::search(&starts?, seed, transitions)?;
+        let (index, lasso) = search(&starts?)?;
         let (given, worlds) = &beginnings[index];
         let (lasso, instance) = (lasso.after(&given[1..]), &worlds[0].system.instance);
         let trace = instance.stored_steps(&[&given[..1], &lasso.actions].concat());

@@ -4,6 +4,7 @@
 //! The budgets of the tries are counted in transitions, and `try_schedule` says when they run.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use crate::check::scale::Scale;
 use crate::check::{CheckOptions, CheckOutcome, Search, Stop, Watch, model_check_watched};
@@ -15,7 +16,7 @@ use crate::world::{CALLS_RETURN, Finding, Ignored, Instance};
 
 use super::Unsupported;
 use super::check_report::Report;
-use super::missed_goals::MissedGoal;
+use super::missed_goals::{Method, MissedGoal};
 use super::novelty::{Novelty, Start};
 use super::novelty_summary::NoveltySummary;
 use super::runner::Runner;
@@ -94,13 +95,14 @@ impl AnyScenario {
         let make_try = &mut |work| tries.make(work);
         // A search with processes or files can't be repeated, and one with a deadline may not end.
         let can_repeat = scale.is_none() && process::time_left().is_none();
+        let begin = Instant::now();
         let (report, searched) =
             if (2..process::threads_max()).contains(&options.threads) && can_repeat {
                 try_schedule::beside_levels(&search, make_try)
             } else {
                 try_schedule::between_levels(&search, make_try)
             };
-        Ok(tries.conclude(report?, searched))
+        Ok(tries.conclude(Report { seconds: begin.elapsed().as_secs_f64(), ..report? }, searched))
     }
 
     /// The report of a breadth-first search, with the violation in the run of a try.
@@ -142,7 +144,7 @@ impl<'a> Tries<'a> {
     /// Makes one try with this much work, and returns whether it has found a violation.
     fn make(&mut self, work: u64) -> bool {
         self.spend(work);
-        self.seek_missed_goal(work);
+        self.seek_missed_goal(work, depth_first(work));
         self.find.is_some()
     }
 
@@ -155,7 +157,7 @@ impl<'a> Tries<'a> {
         if is_nondeterminism(stop) {
             return report;
         } else if self.find.is_none() && has_given_up(stop) {
-            let begin = std::time::Instant::now();
+            let begin = Instant::now();
             let work = match stop {
                 Stop::MaxStates(_) => searched.saturating_mul(LAST_FACTOR).min(LAST_WORK_MAX),
                 // What the search could not decide may take long in each run of a try, too.
@@ -166,7 +168,10 @@ impl<'a> Tries<'a> {
             if !report.exhausted {
                 self.spend(work);
             }
-            self.seek_missed_goal(work);
+            self.seek_missed_goal(work, depth_first(work));
+            if self.suspected_livelock.is_none() {
+                self.seek_missed_goal(work, Method::ContinuedWalks);
+            }
             report.seconds += begin.elapsed().as_secs_f64();
         }
         match self.find {
@@ -196,10 +201,9 @@ impl<'a> Tries<'a> {
     }
 
     /// Searches for a run that misses the goal of a liveness property, unless a try has succeeded.
-    fn seek_missed_goal(&mut self, work: u64) {
-        let transitions = GOAL_TRANSITIONS_MIN.max(work / WORK_PER_GOAL_TRANSITION) as usize;
+    fn seek_missed_goal(&mut self, work: u64, method: Method) {
         // Each try has another amount of work, and so another seed.
-        let search = || self.scenario.missed_goal(self.start, work, transitions);
+        let search = || self.scenario.missed_goal(self.start, work, method);
         match self.find.is_none().then(search).flatten() {
             Some(MissedGoal::Violated(run)) => self.find = Some(Find::Run(run)),
             Some(MissedGoal::Suspected(run)) => {
@@ -272,6 +276,10 @@ impl<'a> Tries<'a> {
         self.novelty = summary.map(|summary| summary.after(self.novelty));
         None
     }
+}
+
+fn depth_first(work: u64) -> Method {
+    Method::DepthFirst(GOAL_TRANSITIONS_MIN.max(work / WORK_PER_GOAL_TRANSITION) as usize)
 }
 
 /// Whether a search has left states out that a try may reach. A shortage of memory is followed by a

@@ -518,7 +518,7 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// `simulate` continues each run on one fair schedule without faults. A cycle with a state in
     /// which the goal is false is a violation. If no state repeats within 256 rounds, the report
-    /// says so, and the run is undecided unless the goal holds throughout the last 128.
+    /// says so, and the run is undecided unless the goal holds throughout their second half.
     ///
     /// The property belongs to this scenario and its variants. Copied from
     /// [`properties`](Self::properties) into another one, it only requires that `goal` recurs.

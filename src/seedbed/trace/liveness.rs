@@ -1,12 +1,12 @@
 //! Checks whether a run violates a liveness property: it must end or repeat a cycle, be fair, and
 //! never satisfy the property. This check replays the run in the world and shares no code with the
-//! search that finds such runs.
+//! search of the state graph that finds such runs.
 
 use std::collections::HashSet;
 
 use crate::check::space::{Resends, Space};
 use crate::world::{
-    Cause, Finding, Kind, Liveness, Node, Transition, TransitionKind, World, repeated,
+    Cause, Finding, Goal, Kind, Liveness, Node, Transition, TransitionKind, World, repeated,
     unanswered_calls,
 };
 
@@ -35,11 +35,15 @@ pub(crate) fn violated_by(
         let shown = cycle.iter().any(is_false) && is_fair(cycle) && repeats(cycle);
         return shown.then(|| Finding::new(name, Cause::NoProgress, repeated(begin, last - begin)));
     }
-    let owed_at = match liveness {
-        Liveness::Eventually | Liveness::InfinitelyOften(_) => 0,
-        Liveness::LeadsTo => path.iter().rposition(|(world, _)| {
-            world.system.instance.machine.is_owed(property, &world.system)
-        })?,
+    let stays_open = match liveness {
+        Liveness::InfinitelyOften(_) => true,
+        // No state may satisfy the property after the last obligation, nor in the cycle.
+        Liveness::Eventually | Liveness::LeadsTo => {
+            let instance = &path[last].0.system.instance;
+            let goal = Goal::all(instance).find(|goal| goal.index == property)?;
+            path.iter().map(|it| &it.0).fold(goal, Goal::after).is_open
+                && path[begin..].iter().all(|it| !instance.machine.holds(property, &it.0.system))
+        }
         Liveness::AlwaysReachable(mark) => {
             let lost = is_lost(&path[last].0, mark);
             return lost.then(|| {
@@ -47,14 +51,6 @@ pub(crate) fn violated_by(
             });
         }
     };
-    // No state may satisfy the property after the last obligation, nor in the cycle.
-    let open = |(world, _): &(World, _)| match liveness {
-        Liveness::Eventually | Liveness::LeadsTo => {
-            !world.system.instance.machine.holds(property, &world.system)
-        }
-        Liveness::InfinitelyOften(_) | Liveness::AlwaysReachable(_) => true,
-    };
-    let stays_open = path[owed_at.min(begin)..].iter().all(open);
     let length = last - begin;
     if length == 0 && matches!(liveness, Liveness::InfinitelyOften(_)) {
         return None;

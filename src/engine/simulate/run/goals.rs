@@ -55,6 +55,16 @@ impl Simulator {
         }
     }
 
+    /// Evaluates the goals after time has passed, if that has changed the state.
+    #[inline(never)]
+    pub(super) fn follow_goals_through_ticks(&mut self) {
+        for Followed { goal, .. } in &mut self.goals {
+            if goal.now != Some(self.system.now) {
+                goal.observe(&*self.machine, &self.system);
+            }
+        }
+    }
+
     /// Tests each goal on a fair run that goes on from the last state.
     pub(super) fn judge_goals(&mut self) {
         for mut goal in Vec::from_iter(Goal::all(&self.instance).filter(|it| it.is_condition())) {
@@ -80,7 +90,7 @@ impl Simulator {
             Some((Outlook::Missed(lasso), last)) => {
                 return self.note_missed(goal, &lasso, &last, None);
             }
-            Some((Outlook::Fails(why), _)) => return self.note_undecided(goal, why),
+            Some((Outlook::Suspect(why), _)) => return self.note_undecided(goal, &why),
             Some((Outlook::Undecided(why), _)) => why,
             None if !goal.reads_clock && self.is_over && !goal.is_persistence => {
                 let end = Lasso { actions: Vec::new(), cycle: None, recurrence: Recurrence::Exact };

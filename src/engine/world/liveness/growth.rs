@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use seedbed_support::sorting::CompactSort;
 use serde::Serialize;
 
 use crate::protocol::NodeId;
@@ -93,10 +94,18 @@ impl fmt::Display for Growth {
 /// Whether a number in a message or a timer falls in both halves of the repetitions. No view can
 /// show such a countdown, and it is bound to end.
 pub(super) fn counts_down(worlds: &[World]) -> bool {
-    let [first, middle, last] =
-        [0, worlds.len() / 2, worlds.len() - 1].map(|n| pending_values(&worlds[n]));
-    let later = grown(&last, &middle);
-    grown(&middle, &first).iter().any(|it| later.iter().any(|other| other.place == it.place))
+    let [first, middle, last] = [0, worlds.len() / 2, worlds.len() - 1].map(|n| {
+        let values = pending_values(&worlds[n]).into_iter();
+        let mut shapes = Vec::from_iter(values.map(|it| {
+            let Shape { digest, numbers } = Shape::of(&it.text);
+            (it.place, digest, numbers)
+        }));
+        // All three worlds have the same places and shapes, so this aligns their numbers.
+        shapes.compact_sort();
+        Vec::from_iter(shapes.into_iter().flat_map(|(.., numbers)| numbers))
+    });
+    let mut numbers = first.into_iter().zip(middle).zip(last);
+    numbers.any(|((first, middle), last)| first > middle && middle > last)
 }
 
 /// The text of a value, and where it is.

@@ -14,12 +14,16 @@ mod growth;
 mod lasso;
 mod path;
 mod repetition;
+mod rounds;
 mod search;
 mod shapes;
 
 pub use growth::{GrowingNumber, Growth};
 pub use lasso::{Lasso, Recurrence};
 
+use seedbed_support::plural::counted;
+
+use crate::process;
 use crate::world::base::panics::catch;
 use crate::world::quiescence::Continuation;
 use crate::world::settings::Ignored;
@@ -37,6 +41,9 @@ const NEARBY_TRANSITIONS: usize = 150;
 /// The number of steps of the fair rounds in which a cycle of shapes is sought.
 const CONTINUED_STEPS_MAX: usize = 2_000;
 
+/// The number of random walks that the last try of a check continues in fair rounds.
+const CONTINUED_WALKS: usize = 4;
+
 /// The most lists of choices of one step that are listed after a seed's run.
 const OUTCOMES_MAX: u32 = 64;
 
@@ -48,8 +55,8 @@ pub enum Outlook {
     HoldsSoFar,
     /// The run misses the goal, or seems to.
     Missed(Lasso),
-    /// Something else goes wrong, which this sentence says.
-    Fails(&'static str),
+    /// The run is no pass, for this reason.
+    Suspect(String),
     /// Nothing is known, for this reason.
     Undecided(&'static str),
 }
@@ -63,10 +70,14 @@ impl Goal {
             Continuation::Violated { actions, cycle } => {
                 Outlook::Missed(Lasso { actions, cycle, recurrence: Recurrence::Exact })
             }
-            Continuation::Endless(actions) => self.outlook_of_endless(last, actions),
-            Continuation::Broken => {
-                Outlook::Fails("a step after the end of the run violates a property")
+            Continuation::Endless { actions, rounds } => {
+                let by_cycles = self.outlook_by_cycles(last, &actions);
+                by_cycles.unwrap_or_else(|| outlook_by_rounds(last, &actions, &rounds))
             }
+            Continuation::Broken(property, reason) => Outlook::Suspect(format!(
+                "a step after the end of the run violates \"{property}\": {reason}"
+            )),
+            Continuation::Flooded => Outlook::Suspect("ever more messages are in flight".into()),
             Continuation::Undecided(reason) => Outlook::Undecided(reason),
         };
         // A goal that has to persist must do so with each choice.
@@ -74,25 +85,25 @@ impl Goal {
         match catch(|| with_choices_up_to(outcomes_max, outlook)) {
             Ok(Err(Outlook::Missed(_))) => Outlook::Undecided("a step has too many choices"),
             Ok(Ok(outlook) | Err(outlook)) => outlook,
-            Err(_) => Outlook::Fails("its goal panics after the end of the run"),
+            Err(panic) => Outlook::Suspect(format!("after the end of the run, {}", panic.reason)),
         }
     }
 
     /// Repeats the cycles of shapes or views in a run from a world.
-    fn outlook_of_endless(self, first: &World, actions: Vec<Transition>) -> Outlook {
+    fn outlook_by_cycles(self, first: &World, actions: &[Transition]) -> Option<Outlook> {
         let mut repeater = Repeater::new(&first.system.instance, Choices::AsDeclared);
         let mut path = Path::new(first.clone(), self, &mut repeater);
-        for action in actions.into_iter().take(CONTINUED_STEPS_MAX) {
+        for action in actions.iter().take(CONTINUED_STEPS_MAX).cloned() {
             path.push(action, &mut repeater);
             if let Some(lasso) = path.lasso(&mut repeater) {
-                return Outlook::Missed(lasso);
+                return Some(Outlook::Missed(lasso));
             } else if repeater.has_reached_goal && !self.is_persistence {
-                return Outlook::Reached;
+                return Some(Outlook::Reached);
             } else if repeater.steps > repetition::STEPS {
                 break;
             }
         }
-        Outlook::Undecided("its goal is still false at times, and no state repeats")
+        None
     }
 
     /// Briefly searches the other schedules from a world in which this goal is open. A seed draws
@@ -139,6 +150,27 @@ impl Goal {
         instance.has_searchable_schedules().then(|| catch(search).ok()?)?
     }
 
+    /// Has a result like [`Goal::search`], but continues a few random walks in fair rounds, as a
+    /// seed does. That also works for libraries, and where waits grow.
+    pub fn continue_walks(starts: &[(World, Goal)], seed: u64) -> Option<(usize, Lasso)> {
+        let instance = &starts.first()?.0.system.instance;
+        let mut search = Search::new(instance, Choices::AsDeclared, seed);
+        (0..CONTINUED_WALKS).find_map(|walk| {
+            process::check_resources(None, 0).ok().filter(|()| instance.checks_all_runs())?;
+            let start = walk % starts.len();
+            let (mut world, mut goal) = starts[start].clone();
+            search.draw_style();
+            let stem = catch(|| search.walk(&mut world, &mut goal, 8 << walk)).ok()?;
+            match goal.can_follow(instance).then(|| goal.outlook(&world))? {
+                // A violation might need clocks beyond the horizon, where those of a check stop.
+                Outlook::Missed(lasso) if !lasso.is_violation() || !instance.timed() => {
+                    Some((start, lasso.after(&stem)))
+                }
+                _ => None,
+            }
+        })
+    }
+
     /// What grows in a cycle from a world, if the scenario's view repeats with it many times, and
     /// this goal is missed.
     pub fn missed_in_views(self, first: &World, cycle: &[Transition]) -> Option<Lasso> {
@@ -146,6 +178,19 @@ impl Goal {
         let mut repeater = Repeater::new(&first.system.instance, Choices::AsDeclared);
         catch(|| repeater.lasso(first, self, cycle)).ok()?.filter(Lasso::is_violation)
     }
+}
+
+/// What fair rounds show that miss a goal, if none of their cycles can be repeated step by step.
+fn outlook_by_rounds(first: &World, actions: &[Transition], rounds: &[usize]) -> Outlook {
+    let without_shapes = || {
+        Outlook::Suspect(format!(
+            "its goal is still missed after {} without faults, and no state repeats. If a \
+             list grows, leave it out of a `liveness_view`; if the goal comes later, let it come \
+             sooner",
+            counted(rounds.len(), "fair round")
+        ))
+    };
+    rounds::suspicion(first, actions, rounds).map_or_else(without_shapes, Outlook::Missed)
 }
 
 impl Instance {

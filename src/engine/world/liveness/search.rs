@@ -66,9 +66,7 @@ impl Search {
     ) -> Option<(usize, Lasso)> {
         let mut best: Option<(usize, Lasso)> = None;
         while self.work() < budget && process::check_resources(None, 0).is_ok() {
-            let [timers, ticks, faults] = [(); 3].map(|()| FULL_WEIGHT >> self.random.below(6));
-            let patience = [0, 0, 8, 64][self.random.below(4)];
-            self.style = Style { timers, ticks, faults, patience };
+            self.draw_style();
             let length_max = best.as_ref().map_or(usize::MAX, |(_, it)| it.actions.len());
             let (start, longest) = (self.random.below(starts.len()), 8 << self.random.below(5));
             let (mut world, mut goal) = starts[start].clone();
@@ -87,8 +85,14 @@ impl Search {
         best
     }
 
+    pub fn draw_style(&mut self) {
+        let [timers, ticks, faults] = [(); 3].map(|()| FULL_WEIGHT >> self.random.below(6));
+        let patience = [0, 0, 8, 64][self.random.below(4)];
+        self.style = Style { timers, ticks, faults, patience };
+    }
+
     /// Takes up to `length` random steps, and returns them.
-    fn walk(&mut self, world: &mut World, goal: &mut Goal, length: usize) -> Vec<Transition> {
+    pub fn walk(&mut self, world: &mut World, goal: &mut Goal, length: usize) -> Vec<Transition> {
         let mut taken = Vec::new();
         while taken.len() < length
             && world.system.broken.is_none()

@@ -95,11 +95,18 @@ impl Shapes {
         system.nodes.iter().for_each(|node| node.status.hash(&mut digest));
         let view = self.instance.machine.annotations().view.as_ref();
         let view = view.map(|view| digest.finish() ^ by(Author::Scenario, || view(system)));
-        for node in &system.nodes {
+        self.of_nodes(world).hash(&mut digest);
+        Keys { shape: digest.finish(), view }
+    }
+
+    /// A digest of the shapes of the nodes' states and disks.
+    pub fn of_nodes(&mut self, world: &World) -> u64 {
+        let mut digest = Digest::default();
+        for node in &world.system.nodes {
             node.state.map(|state| self.of(state).digest).hash(&mut digest);
             self.of(node.disk()).digest.hash(&mut digest);
         }
-        Keys { shape: digest.finish(), view }
+        digest.finish()
     }
 }
 

@@ -13,6 +13,10 @@ use super::{NotQuiescent, Settling};
 /// The number of fair rounds after which a run without a cycle ends.
 const ROUNDS: usize = 256;
 
+/// The number of actions after which a run ends sooner. A round waits for each timer, so with an
+/// exponential backoff beside a heartbeat, each round is twice as long as the last one.
+const ACTIONS_MAX: usize = 200_000;
+
 /// What one fair run shows about a goal.
 pub enum Continuation {
     /// The goal is reached. For `eventually_always`, it holds in all states of a cycle.
@@ -26,10 +30,17 @@ pub enum Continuation {
         /// The number of actions before the cycle; `None` if the run ends.
         cycle: Option<usize>,
     },
-    /// The run has no cycle, and the goal is false in its second half. These are its actions.
-    Endless(Vec<Transition>),
-    /// A step of the run violates a safety property.
-    Broken,
+    /// The run has no cycle, and the goal is false in its second half.
+    Endless {
+        /// The actions of the run.
+        actions: Vec<Transition>,
+        /// The number of actions before each round.
+        rounds: Vec<usize>,
+    },
+    /// A step of the run violates this safety property, for this reason.
+    Broken(&'static str, String),
+    /// The messages in flight grow without a bound.
+    Flooded,
     /// Nothing is known, for this reason.
     Undecided(&'static str),
 }
@@ -89,7 +100,7 @@ impl Interpreter for Watching {
     }
 
     fn knows_rest(&mut self, _: Point<'_>) -> bool {
-        self.has_reached_goal()
+        self.has_reached_goal() || self.actions.len() > ACTIONS_MAX
     }
 }
 
@@ -106,15 +117,20 @@ impl World {
         // This run has few rounds, and need not become quiescent.
         run.steps_left = usize::MAX;
         let (mut snapshot, mut second_half) = (None::<(World, _, usize)>, 0);
+        let mut rounds = Vec::new();
         for round in 0..ROUNDS {
             let (system, actions) = (&run.world.system, &run.interpreter.actions);
             if run.interpreter.has_reached_goal() {
                 return Continuation::Holds;
-            } else if system.broken.is_some() {
-                return Continuation::Broken;
+            } else if let Some((property, reason)) = &system.broken {
+                return Continuation::Broken(property, reason.clone());
             } else if system.may_call() || system.has_final_calls_left() {
                 return Continuation::Undecided("the clients are not done");
+            } else if actions.len() > ACTIONS_MAX {
+                second_half = actions.len() / 2;
+                break;
             }
+            rounds.push(actions.len());
             // Brent's cycle detection, as on the way to quiescence.
             if let Some((earlier, next_choice, stem)) = &snapshot
                 && *earlier == run.world
@@ -139,9 +155,7 @@ impl World {
             match run.fair_round(round) {
                 Ok(_) => run.heal(),
                 Err(_) if run.interpreter.has_reached_goal() => return Continuation::Holds,
-                Err(NotQuiescent::Flooded) => {
-                    return Continuation::Undecided("ever more messages are in flight");
-                }
+                Err(NotQuiescent::Flooded) => return Continuation::Flooded,
                 Err(_) => return Continuation::Undecided("time does not advance"),
             }
         }
@@ -150,7 +164,7 @@ impl World {
         } else if run.interpreter.goal.reads_clock {
             Continuation::Undecided("its goal reads a clock")
         } else if run.interpreter.was_false_since(second_half) {
-            Continuation::Endless(run.interpreter.actions)
+            Continuation::Endless { actions: run.interpreter.actions, rounds }
         } else {
             Continuation::HoldsSoFar
         }

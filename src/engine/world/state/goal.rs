@@ -5,6 +5,9 @@ use crate::world::system::{Instance, Machine, System};
 
 use super::global_state::World;
 
+/// The most times between the events of a run at which a goal is evaluated.
+const TIMES_MAX: u32 = 10_000;
+
 /// A liveness property that a single run can violate, and whether a run still waits for its goal.
 #[derive(Clone, Copy, Debug)]
 pub struct Goal {
@@ -20,6 +23,8 @@ pub struct Goal {
     pub is_open: bool,
     /// Whether the open goal has read a clock, and so may have been reached between two events.
     pub(crate) reads_clock: bool,
+    /// The field `now` of the last state.
+    pub(crate) now: Option<u32>,
 }
 
 impl Goal {
@@ -34,6 +39,7 @@ impl Goal {
             is_persistence: instance.is_persistence(index),
             is_open: liveness != Liveness::LeadsTo,
             reads_clock: false,
+            now: None,
         })
     }
 
@@ -52,8 +58,27 @@ impl Goal {
         self
     }
 
-    /// Updates a goal that is a condition, for the next state of a run.
+    /// Updates a goal that is a condition, for the next state of a run. If several ticks have led
+    /// there, the states between them count too, since a condition may read the field `now`.
     pub(crate) fn observe(&mut self, machine: &dyn Machine, system: &System) {
+        let between = self.now.replace(system.now).map_or(0..0, |last| last + 1..system.now);
+        let can_change = self.is_open || self.liveness == Liveness::LeadsTo;
+        if !between.is_empty() && can_change && !self.is_persistence {
+            let (units, scale) = (system.instance.horizon(), system.instance.scale());
+            let are_few = system.instance.ticks(units) <= TIMES_MAX;
+            let stride = if are_few { 1 } else { scale * units.div_ceil(TIMES_MAX) };
+            let mut earlier = system.clone();
+            for now in
+                (between.start.next_multiple_of(stride)..between.end).step_by(stride as usize)
+            {
+                earlier.set_time(now.into());
+                self.evaluate(machine, &earlier);
+            }
+        }
+        self.evaluate(machine, system);
+    }
+
+    fn evaluate(&mut self, machine: &dyn Machine, system: &System) {
         let is_triggered = self.is_open
             || self.is_persistence
             || self.liveness == Liveness::LeadsTo && machine.is_owed(self.index, system);

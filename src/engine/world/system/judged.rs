@@ -32,7 +32,7 @@ pub enum Skip {
     MissingFinalResult,
     /// The goal of `eventually_always` has held for many rounds, but the run has no cycle.
     NoCycle,
-    /// A limit has ended the run before the goal of `eventually` or `leads_to`.
+    /// The goal of `eventually` or `leads_to` is open at the end, and fair rounds can't decide it.
     OpenGoal,
 }
 
@@ -50,7 +50,7 @@ impl std::fmt::Display for Skip {
             Skip::NoFinalResult => "no final call returns a result",
             Skip::MissingFinalResult => "a final call blocks or fails",
             Skip::NoCycle => "its goal holds for many rounds, but no state repeats",
-            Skip::OpenGoal => "the run is cut off before its goal",
+            Skip::OpenGoal => "the run ends before its goal, and can't be continued",
         })
     }
 }
