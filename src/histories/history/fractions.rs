@@ -3,8 +3,6 @@
 //! A double has about 16 digits, and a time with nanoseconds has 19. A number that a double would
 //! round is kept as a text, which is the same for all ways to write that number.
 
-use super::edn::Form;
-
 /// The number of digits up to which two numbers are never rounded to the same normal double.
 const SAFE_DIGITS: usize = 15;
 
@@ -111,19 +109,16 @@ pub(super) fn precision(time: &str) -> Precision {
     }
 }
 
-/// Gives a `time` its text in `json` back if it is written like `1.77236E+09`, so that it is
-/// refused as in a table. One with ten digits stays, because writers of JSON omit trailing zeros.
-pub(super) fn restore_rounded(time: &mut Form, json: &str) {
-    let Form::Integer(parsed @ 1_000_000_000..) = *time else { return };
-    if parsed % 10 != 0 || !json.contains('+') {
-        return;
+/// The text in `json` of the time `parsed`, if it is written like `1.77236E+09`. One with ten
+/// digits does not count, because writers of JSON omit trailing zeros.
+pub(super) fn rounded_text(parsed: i64, json: &str) -> Option<&str> {
+    if parsed < 1_000_000_000 || parsed % 10 != 0 || !json.contains('+') {
+        return None;
     }
     let is_rounded = |token: &&str| {
         precision(token) == Precision::Lost
             && Decimal::parse(token).is_some_and(|number| number.digits.len() <= ROUNDED_POWER)
             && token.parse() == Ok(parsed as f64)
     };
-    if let Some(token) = json.split([':', ',', '[', ']', '}']).map(str::trim).find(is_rounded) {
-        *time = Form::String(token.to_owned());
-    }
+    json.split([':', ',', '[', ']', '}']).map(str::trim).find(is_rounded)
 }

@@ -52,7 +52,7 @@ use serde_json::Value as Json;
 use super::Sync;
 use super::edn::{Form, emit_str};
 use super::event::{Event, ExportedEvent, Kind, Labels};
-use super::json_objects::{not_parsed, objects};
+use super::json_objects::{not_parsed, objects, restore_rounded};
 use super::other_fields::{OtherField, Undefined};
 use super::text::{Fault, faulty};
 use super::watch::Watch;
@@ -119,7 +119,7 @@ fn emit(
     let fields = serde_json::Deserializer::from_str(text).deserialize_map(Line::default());
     let (mut fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
     if let Some(AsEdn(time)) = &mut fields.time {
-        fractions::restore_rounded(time, text);
+        restore_rounded(time, text);
     }
     emit_parsed(line, fields, other, watch, sink)
 }

@@ -5,6 +5,8 @@ use std::io::BufRead;
 
 use memchr::memchr2;
 
+use super::edn::Form;
+use super::fractions::rounded_text;
 use super::long_integers::{DIGITS_OF_A_DOUBLE, protected};
 use super::text::{Fault, LONGEST, beginning_after, faulty, skips_comment, unreadable};
 
@@ -141,5 +143,14 @@ pub fn not_parsed(line: usize, what: &str, error: &serde_json::Error) -> Fault {
     match error.is_eof() {
         true => faulty(line, format!("{reason}; the file may be cut off")),
         false => faulty(line + error.line().saturating_sub(1), reason),
+    }
+}
+
+/// Gives a rounded `time` its text in `json` back, so that it is refused as in a table.
+pub(super) fn restore_rounded(time: &mut Form, json: &str) {
+    if let Form::Integer(parsed) = *time
+        && let Some(text) = rounded_text(parsed, json)
+    {
+        *time = Form::String(text.to_owned());
     }
 }

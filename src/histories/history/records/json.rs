@@ -8,10 +8,10 @@ use super::columns::{Cell, Column, Columns, Row, RowSink};
 use super::fields::Fields;
 use super::json_cells::Object;
 use super::roles::Role;
-use crate::history::json_objects::{not_parsed, objects};
+use crate::history::json_objects::{not_parsed, objects, restore_rounded};
+use crate::history::processes;
 use crate::history::text::{Fault, faulty};
 use crate::history::watch::is_transaction;
-use crate::history::{fractions, processes};
 
 /// Passes each record of a text to `sink`.
 pub(super) fn rows(
@@ -32,7 +32,7 @@ pub(super) fn rows(
         for Cell { column, value } in &mut row.cells {
             let column = &columns.all[*column];
             if column.can_have(Role::Call) || column.can_have(Role::Return) {
-                fractions::restore_rounded(value, text);
+                restore_rounded(value, text);
             }
         }
         columns.assign_roles(&mut row);
