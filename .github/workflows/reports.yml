@@ -24,7 +24,10 @@ jobs:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     runs-on: ubuntu-latest
     # Debian has packages of the servers that the tests need, which .ci/nightly installs.
-    container: rust:1.95-bookworm
+    container:
+      image: rust:1.95-bookworm
+      # One part mounts image files.
+      options: ${{ matrix.part == 'file_systems' && '--privileged --volume /dev:/dev' || '' }}
     steps:
       - uses: actions/checkout@v7
       - if: matrix.part == 'databases' || matrix.part == 'crashes'

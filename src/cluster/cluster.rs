@@ -202,7 +202,7 @@ impl<O: Object> Cluster<O> {
     }
 
     /// Lets a power loss undo all that POSIX allows. By default, it undoes only the latest
-    /// operations, and the `fsync` of a file also covers its creation, much as on ext4.
+    /// operations, and the `fsync` of a file also covers its creation. ext4 can lose more.
     pub fn posix_file_system(self) -> Self {
         self.with(|it| it.set("file-system", "posix"))
     }

@@ -90,8 +90,8 @@ impl CrashTest {
         CrashTest { setup: Some(Box::new(|_| setup().report())), ..self }
     }
 
-    /// Lets a power loss undo all that POSIX allows. By default, it undoes only the latest
-    /// operations, and the `fsync` of a file also covers its creation, much as on ext4.
+    /// Lets a power loss undo all that POSIX allows. By default, it undoes what ext4 may: names
+    /// keep their order, but data does not.
     pub fn posix_file_system(self) -> CrashTest {
         CrashTest { harshest: Fault::PosixPowerLoss, ..self }
     }

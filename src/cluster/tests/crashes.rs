@@ -44,10 +44,10 @@ fn replacing(syncs: [bool; 2]) -> CrashTest {
 
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
-fn a_replaced_file_needs_one_sync_on_ext4_and_two_under_posix() {
+fn a_replaced_file_needs_a_sync_of_itself_and_one_of_its_folder() {
     replacing([false, false]).without_power_loss().assert_holds();
     replacing([true, false]).assert_fails("the promise is broken");
-    replacing([false, true]).assert_holds();
+    replacing([false, true]).assert_fails("the file is damaged");
     replacing([false, true]).posix_file_system().assert_fails("the file is damaged");
     replacing([true, true]).posix_file_system().assert_holds();
 }

@@ -45,7 +45,7 @@ pub const POINTS_MAX: usize = 1_000;
 pub enum Fault {
     /// The processes are killed, and all that they have written survives.
     Crash,
-    /// The power is lost, on a file system that keeps operations in their order, much as ext4 does.
+    /// The power is lost, on a file system that keeps names in their order but not data, like ext4.
     PowerLoss,
     /// The power is lost, on a file system that keeps only what POSIX promises.
     PosixPowerLoss,

@@ -74,6 +74,9 @@ impl Failure {
         let calls =
             numbers.zip(&self.calls_before).map(|(number, call)| format!("{number} {call}"));
         let fault = match &self.call {
+            _ if self.fault == Fault::Crash && !self.lost.is_empty() => {
+                format!("during call {}", self.point - 1)
+            }
             Some(call) => format!("before {} {call}", self.point),
             None => "after the command's exit".to_owned(),
         };

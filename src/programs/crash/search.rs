@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use seedbed_supervisor::disk::{LostOperation, copy_directory, digest_of_directory, set_modified};
 use seedbed_supervisor::local::{Tracer, backdate_directory, times_in_directory};
@@ -46,6 +47,8 @@ struct Search<'a> {
     recording: Recording,
     /// The indices of the moments that are tried.
     moments: BTreeSet<usize>,
+    /// Whether a limit of the disk has kept a power loss from undoing some operation.
+    has_overflowed: AtomicBool,
 }
 
 /// Replaces the contents of `file` with garbage, and keeps its attributes.
@@ -100,8 +103,8 @@ impl Search<'_> {
             (BTreeSet::new(), BTreeMap::new(), BTreeSet::new());
         let (mut visited, mut written, mut goes_on) = (BTreeSet::new(), 0, true);
         for fault in self.faults_of_runs() {
-            let tried = (&self.recording, &self.moments);
-            self.workload.visit_states((tracer, fault), tried, &mut |id, image, moment| {
+            let (workload, tried) = (&self.workload, (&self.recording, &self.moments));
+            let run = workload.visit_states((tracer, fault), tried, &mut |id, image, moment| {
                 visited.insert((fault, id.moment));
                 progress.at(visited.len() as u64);
                 let promises = moment.promises.len().min(self.recording.promises.len());
@@ -129,6 +132,7 @@ impl Search<'_> {
                 }
                 Ok(())
             })?;
+            self.has_overflowed.fetch_or(run.has_overflowed && fault != Fault::Crash, Relaxed);
             if !goes_on {
                 break;
             }
@@ -232,7 +236,11 @@ impl Search<'_> {
         caveats.extend(self.recording.caveat());
         let is_sample = self.moments.len() <= calls.len();
         let sample = is_sample.then_some("only a sample of the points is tried");
-        let missing = self.recording.missing_evidence().or(sample);
+        let overflow = self.has_overflowed.load(Relaxed).then_some(
+            "a power loss can undo at most 4,096 operations, 64 MiB or 256 files, and the command \
+             leaves more unsynced: let it do less",
+        );
+        let missing = self.recording.missing_evidence().or(overflow).or(sample);
         Ok(missing.map_or(Verdict::Holds, Verdict::incomplete))
     }
 }
@@ -317,7 +325,8 @@ impl Test {
             })
         })?;
         let moments = recording.moments(self.points_max, self.seed);
-        let search = Search { test: self, options, workload, recording, moments };
+        let has_overflowed = AtomicBool::new(false);
+        let search = Search { test: self, options, workload, recording, moments, has_overflowed };
         let unfaulted = search.check_in_copy(&end, &|_| {})?;
         if !unfaulted.is_success() {
             return Err(format!("without any fault, the check {}", unfaulted.explanation()));

@@ -51,6 +51,8 @@ pub struct Recording {
     mapped: Vec<String>,
     /// The writes that no fault can undo.
     pub uncovered: Vec<Uncovered>,
+    /// Whether a limit of the disk has made an unsynced operation durable.
+    pub has_overflowed: bool,
 }
 
 /// The identity of a state within a test.
@@ -90,7 +92,7 @@ impl Workload<'_> {
         scratch::remove(&root);
         copy_directory(self.prepared, &root, &[]).map_err(uncopied)?;
         let disk = Disk::new(&root.join(FOLDER)).and_then(|it| it.with_directory(&root.join(TMP)));
-        let disk = disk.map_err(uncopied)?.with_mapped_pages();
+        let disk = disk.map_err(uncopied)?.with_mapped_pages().with_sector_writeback();
         let disk = if fault == Fault::PosixPowerLoss { disk } else { disk.with_journaled_names() };
         let check_size = || match Size::of(&root, &[]).excess() {
             Some(excess) => Err(format!("the command stores {excess}: let it do less")),
@@ -138,6 +140,7 @@ impl Workload<'_> {
         let is_in_memory =
             |it: &Uncovered| matches!(it, Uncovered::OutsideFolder(path) if path.starts_with(".."));
         recording.uncovered = disk.uncovered().into_iter().filter(|it| !is_in_memory(it)).collect();
+        recording.has_overflowed = disk.has_overflowed();
         recording.mapped = disk.mapped_files();
         Ok(recording)
     }
@@ -149,8 +152,11 @@ impl Workload<'_> {
         (tracer, fault): (&Tracer, Fault),
         (recording, moments): (&Recording, &BTreeSet<usize>),
         visit: &mut dyn FnMut(StateId, &Image, &Moment<'_>) -> Result<(), String>,
-    ) -> Result<(), String> {
+    ) -> Result<Recording, String> {
+        let mut latest = (0, 0);
         let visit_moment = &mut |moment: Moment<'_>| {
+            let now = (moment.disk.operations(), moment.promises.len());
+            let (earlier_operations, earlier_promises) = std::mem::replace(&mut latest, now);
             if moment.call != recording.calls.get(moment.index) {
                 return Err(format!(
                     "two runs of the command differ at point {}. The usual cause is a file outside \
@@ -162,12 +168,20 @@ impl Workload<'_> {
             }
             let id = |fault, image| StateId { fault, moment: moment.index, image };
             visit(id(Fault::Crash, 0), &moment.crash_image(), &moment)?;
+            if now.0 > earlier_operations {
+                // A kill within the last call precedes the promises after that call.
+                let within = Moment { promises: &moment.promises[..earlier_promises], ..moment };
+                for (number, image) in (1..).zip(moment.disk.images_of_cut_write()) {
+                    visit(id(Fault::Crash, number), &image, &within)?;
+                }
+            }
+            latest.0 = moment.disk.operations();
             let seed = digest_of(&(self.test.seed, moment.index as u64));
             let images = (fault != Fault::Crash).then(|| moment.disk.images_to_try(seed));
             let mut images = images.iter().flatten().enumerate();
             images.try_for_each(|(number, image)| visit(id(fault, number), image, &moment))
         };
-        self.run(tracer, fault, visit_moment).map(drop)
+        self.run(tracer, fault, visit_moment)
     }
 }
 

@@ -28,6 +28,8 @@ pub fn all() -> Vec<Trial> {
         a_test_that_fails_without_a_fault_is_refused,
         a_check_that_hangs_is_a_failure,
         too_much_is_refused_or_sampled,
+        a_kill_cuts_a_long_write_before_its_promise,
+        a_limit_of_the_disk_makes_a_pass_incomplete,
         the_folder_is_never_changed_and_nothing_is_left,
         no_symbolic_link_leads_to_the_original_folder,
     ];
@@ -42,6 +44,7 @@ case $1 in
 in-place) echo new > config ;;
 unsynced) echo new > next && mv next config ;;
 folder) echo new > next && mv next config && sync . ;;
+files) echo new > next && sync next && mv next config && sync config ;;
 right) echo new > next && sync next && mv next config && sync . ;;
 esac
 echo '<b>saved'
@@ -85,11 +88,12 @@ fn each_failure_has_the_mildest_fault_that_causes_it() {
     let folder = folder();
     for (way, options, expected) in [
         ("in-place", "", &["crash", "power-loss"][..]),
-        ("unsynced", "", &["power-loss", "posix-power-loss"]),
-        ("folder", "", &["posix-power-loss"]),
+        ("unsynced", "", &["power-loss", "power-loss"]),
+        ("folder", "", &["power-loss"]),
+        ("files", "", &["posix-power-loss"]),
         ("right", "", &[]),
         ("unsynced", "--no-power-loss", &[]),
-        ("folder", "--file-system journaled", &[]),
+        ("files", "--file-system journaled", &[]),
     ] {
         let found =
             report(&folder, (options, &format!("sh save {way}")), (!expected.is_empty()).into());
@@ -104,7 +108,7 @@ fn a_failure_is_listed_once_and_saved_with_a_page() {
     let printed = folder.expect(&crash("", "sh save unsynced"), 1, "2 distinct failures");
     for text in [
         "1. only after a power loss, the check exits with status 1",
-        "2. only under `posix`, after a power loss",
+        "2. only after a power loss",
         "3 rename next to config",
         "lost:     write next",
         "promised: 1 line, up to: <b>saved",
@@ -116,11 +120,12 @@ fn a_failure_is_listed_once_and_saved_with_a_page() {
     let saved = |index: usize, name: &str| {
         folder.read(&format!("{}{name}", found["failures"][index]["folder"].as_str().unwrap()))
     };
-    assert_eq!([saved(0, "/config"), saved(0, ".promises")], ["old\n", "<b>saved\n"]);
-    assert!(!saved(1, "/config").contains("new"));
+    assert_eq!([saved(1, "/config"), saved(1, ".promises")], ["old\n", "<b>saved\n"]);
+    assert!(!saved(0, "/config").contains("new"));
     let page = folder.read(found["page"].as_str().unwrap());
     assert!(page.contains("&lt;i&gt;damaged") && !page.contains("<b>saved"), "{page}");
     folder.expect(&crash("", "sh save in-place"), 1, "fault:    before 2 write config");
+    folder.expect(&crash("", "sh save files"), 1, "1. only under `posix`, after a power loss");
 }
 
 fn the_result_depends_on_neither_the_jobs_nor_the_folder() {
@@ -278,6 +283,21 @@ fn too_much_is_refused_or_sampled() {
     folder.expect(&crash(check, large), 2, "the command stores more than 100 MB");
     fs::write(folder.path("work/large"), vec![1; 101_000_000]).unwrap();
     folder.expect(&crash(check, "true"), 2, "has more than 100 MB");
+}
+
+fn a_kill_cuts_a_long_write_before_its_promise() {
+    let command = "sh -c 'dd if=/dev/zero of=log bs=9000 count=1 status=none; echo saved'";
+    for (excuse, status) in [("[ ! -s log ]", 1), ("! read -r promise", 0)] {
+        let options = format!("--no-power-loss --check '{excuse} || [ $(wc -c < log) = 9000 ]'");
+        let text = if status == 1 { "fault:    during call 2" } else { "no failure" };
+        folder().expect(&crash(&options, command), status, text);
+    }
+}
+
+fn a_limit_of_the_disk_makes_a_pass_incomplete() {
+    let large = "dd if=/dev/zero of=large bs=65M count=1 status=none; rm large";
+    let command = format!("sh -c 'echo new > next; sync next; mv next config; {large}; echo a'");
+    folder().expect(&crash("", &command), 3, "64 MiB");
 }
 
 fn the_folder_is_never_changed_and_nothing_is_left() {

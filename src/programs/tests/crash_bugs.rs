@@ -113,10 +113,11 @@ type CommandTest = (&'static str, &'static str, &'static [&'static str]);
 const JOURNALED: &str = "--file-system journaled";
 const ONLY_POWER_LOSS: &str = "only after a power loss";
 
-const COMMANDS: [CommandTest; 14] = [
+const COMMANDS: [CommandTest; 15] = [
     ("stores.py dumb", "--no-power-loss", &["after a crash", "rename db.dir to db.bak"]),
     ("stores.py leveldb", "", &["only under `posix`", "CURRENT points to a", "a write is lost"]),
     ("stores.py leveldb", JOURNALED, &[]),
+    ("stores.py lmdb-new", JOURNALED, &["write db/data.mdb (torn)", "MDB_INVALID"]),
     ("stores.py lmdb", JOURNALED, &[]),
     ("stores.py lmdb-writemap", JOURNALED, &[]),
     ("stores.py lmdb-nosync", JOURNALED, &[ONLY_POWER_LOSS, "write a mapped page of db/data.mdb"]),
@@ -124,7 +125,7 @@ const COMMANDS: [CommandTest; 14] = [
     ("sqlite.sh delete full", "", &[ONLY_POWER_LOSS, "a commit is lost"]),
     ("sqlite.sh delete extra", "", &[]),
     ("sqlite.sh wal full", "", &[]),
-    ("gzip.sh", "", &["only under `posix`", "the file is lost"]),
+    ("gzip.sh", "", &[ONLY_POWER_LOSS, "the file is lost"]),
     ("gzip.sh --synchronous", "", &[]),
     ("git.sh", JOURNALED, &[ONLY_POWER_LOSS, "a commit is lost", "the branch can't be read"]),
     ("git.sh all", JOURNALED, &[ONLY_POWER_LOSS, "a commit is lost"]),
@@ -178,7 +179,7 @@ fn test_command((script, options, symptoms): CommandTest) {
     let is_python = script.ends_with(".py");
     let interpreter = if is_python { "/usr/bin/python3" } else { "sh" };
     let step = |verb: &str| format!("{interpreter} {EXAMPLES}/crashes/{script} {verb} {arguments}");
-    let setup = if is_python { String::new() } else { format!("--setup '{}'", step("setup")) };
+    let setup = format!("--setup '{}'", step("setup"));
     let test = format!("crash {options} {setup} --check '{}' -- {}", step("check"), step("work"));
     let printed = Folder::new().expect(&test, (!symptoms.is_empty()).into(), "");
     assert!(symptoms.iter().all(|symptom| printed.contains(symptom)), "{printed}");

@@ -10,7 +10,7 @@ use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
 
 use super::inode::Inode;
-use super::outcome::{CrashOutcome, Write};
+use super::outcome::{CrashOutcome, PAGE, Write};
 
 const BLOCK: u64 = 1 << 16;
 static ZEROS: [u8; BLOCK as usize] = [0; BLOCK as usize];
@@ -35,6 +35,15 @@ impl Edit {
             Edit::Write(bytes) | Edit::Zero(bytes) => bytes.start..bytes.end.min(length),
             Edit::SetLength(new) => *new..length,
             Edit::Extend(_) => 0..0,
+        }
+    }
+
+    /// Whether this edit changes the length or the blocks of its file, and not their bytes.
+    pub(super) fn is_metadata(&self) -> bool {
+        match self {
+            Edit::Write(_) => false,
+            Edit::Zero(bytes) => bytes.start.div_ceil(PAGE) < bytes.end / PAGE,
+            Edit::SetLength(_) | Edit::Extend(_) => true,
         }
     }
 

@@ -145,8 +145,8 @@ impl<'a> Copier<'a> {
         let from = operation.from.as_ref().map(&mut place).transpose()?;
         let to = operation.to.as_ref().map(place).transpose()?;
         let displaced = operation.displaced.as_ref().map(|it| self.copy_of(it)).transpose()?;
-        let (file, is_exchange) = (self.copy_of(&operation.file)?, operation.is_exchange);
-        Ok(DirectoryOperation { file, from, to, displaced, is_exchange })
+        let file = self.copy_of(&operation.file)?;
+        Ok(DirectoryOperation { file, from, to, displaced, ..*operation })
     }
 }
 

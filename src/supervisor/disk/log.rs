@@ -9,8 +9,8 @@ use std::rc::Rc;
 use super::contents::{Edit, Undo};
 use super::inode::{Identity, Inode, Inodes};
 use super::names::{DirectoryOperation, Place};
-use super::outcome;
-use super::pages::{self, LostPages, PAGE, whole_pages};
+use super::outcome::{self, PAGE};
+use super::pages::{self, LostPages, whole_pages};
 use super::report::Origin;
 
 /// The most operations in the log. Beyond this limit, the oldest ones are written back.
@@ -30,6 +30,8 @@ pub(super) type Serial = u64;
 pub(crate) enum Scope {
     /// The contents of this file, or the names in this directory.
     File(Identity),
+    /// The same for `fdatasync`, which need not commit a file's rename.
+    Data(Identity),
     /// The last operation, which is a write to this file, and the changes of the file's length.
     LastWrite(Identity),
     /// The pages of this file that overlap the bytes `start..end`, and the changes of its length.
@@ -42,7 +44,10 @@ impl Scope {
     /// The file or directory that is synced, unless all are.
     pub(super) fn file(self) -> Option<Identity> {
         match self {
-            Scope::File(file) | Scope::LastWrite(file) | Scope::Pages { file, .. } => Some(file),
+            Scope::File(file)
+            | Scope::Data(file)
+            | Scope::LastWrite(file)
+            | Scope::Pages { file, .. } => Some(file),
             Scope::All => None,
         }
     }
@@ -51,7 +56,8 @@ impl Scope {
     fn covers(self, entry: &Entry<Undo>, next: Serial) -> bool {
         match (self, &entry.operation.edit) {
             _ if entry.serial >= next => false,
-            (Scope::File(_) | Scope::All, _) | (_, Edit::SetLength(_) | Edit::Extend(_)) => true,
+            (Scope::File(_) | Scope::Data(_) | Scope::All, _)
+            | (_, Edit::SetLength(_) | Edit::Extend(_)) => true,
             (Scope::LastWrite(_), _) => entry.serial + 1 == next,
             (Scope::Pages { start, end, .. }, Edit::Write(bytes) | Edit::Zero(bytes)) => {
                 let synced = whole_pages(&(start..end));
@@ -82,6 +88,10 @@ struct EditedFile {
 pub(super) struct Log {
     /// Whether directory operations become durable in their order, as on ext4.
     pub is_journaled: bool,
+    /// Whether a power loss is drawn for sectors, by `writeback`, and not for whole operations.
+    pub writes_back_sectors: bool,
+    /// Whether a limit of the log has made an unsynced operation durable.
+    pub has_overflowed: bool,
     pub inodes: Inodes,
     /// The serial number of the next operation.
     next: Serial,
@@ -120,7 +130,7 @@ impl Log {
 
     pub fn add_directory_operation(&mut self, change: DirectoryOperation, origin: Origin) {
         // If an earlier reparenting were lost, two directories could end up in each other.
-        if change.reparents_directory() {
+        if change.reparents_directory() && !self.journals_lengths() {
             self.sync_directory_operations(self.next, DirectoryOperation::reparents_directory);
         }
         let entry = self.entry(change, origin);
@@ -142,6 +152,7 @@ impl Log {
                 Some((_, None)) => drop(self.directory_operations.pop_front()),
                 None => break,
             }
+            self.has_overflowed = true;
         }
         self.assert_invariants();
     }
@@ -163,6 +174,10 @@ impl Log {
             }
             return self.sync_directory_operations(end, |_| true);
         };
+        if self.journals_lengths() {
+            self.commit_for(identity, scope, end);
+            return self.sync_edits(identity, end, |entry| scope.covers(entry, end));
+        }
         self.sync_edits(identity, end, |entry| scope.covers(entry, end));
         let is_journaled = self.is_journaled;
         if self.inodes.get(identity).is_some_and(|inode| inode.is_directory || is_journaled) {
@@ -170,6 +185,32 @@ impl Log {
                 change.places().any(|place| place.directory.identity == identity)
                     || (is_journaled && change.file.identity == identity)
             });
+        }
+    }
+
+    /// Whether the lengths of files are in one journal with the names.
+    fn journals_lengths(&self) -> bool {
+        self.is_journaled && self.writes_back_sectors
+    }
+
+    /// Commits the journal up to the last change of metadata that the sync of a `file` needs.
+    fn commit_for(&mut self, file: Identity, scope: Scope, end: Serial) {
+        let names = self.directory_operations.iter().filter(|entry| {
+            let change = &entry.operation;
+            let is_needed = change.creates_file || matches!(scope, Scope::File(_));
+            change.places().any(|place| place.directory.identity == file)
+                || change.file.identity == file && is_needed
+        });
+        let edits = self.files.get(&file).into_iter().flat_map(|it| &it.edits);
+        let lengths = edits.filter(|it| {
+            it.operation.edit.is_metadata()
+                || it.operation.as_write().is_some_and(|it| it.extends_file)
+        });
+        let serials = names.map(|it| it.serial).chain(lengths.map(|it| it.serial));
+        let Some(last) = serials.filter(|serial| *serial < end).max() else { return };
+        self.directory_operations.retain(|entry| entry.serial > last);
+        for file in Vec::from_iter(self.files.keys().copied()) {
+            self.sync_edits(file, last + 1, |entry| entry.operation.edit.is_metadata());
         }
     }
 
@@ -234,7 +275,7 @@ impl Log {
             for Entry { serial, operation, .. } in
                 Vec::from_iter(self.directory_operations.drain(..=last))
             {
-                // ext4 writes a file before it commits a rename by which that replaces another.
+                // Whole operations reach this disk in order, so the file precedes its rename.
                 if operation.displaced.is_some() {
                     self.sync_edits(operation.file.identity, serial, |_| true);
                 }

@@ -2,12 +2,13 @@
 //!
 //! The real directory acts as the page cache: a program changes it at once, and reads from it. The
 //! disk keeps an undo log of the operations that are not synced. A power loss undoes them, and
-//! repeats those that the seed keeps, by the section *Files* of `docs/semantics.md`.
+//! repeats those that the seed keeps, by the rules of `docs/disk.md`.
 //!
-//! `recorder` decides what is logged, and `log` what is durable. `outcome` draws the crash outcome
-//! of each unsynced operation. `contents` rewrites files, and `names` rewrites directories. `inode`
-//! has the handles of both, and `report` what the disk tells its user. `pages` follows what is
-//! written through mappings, and what a failed sync loses. An `image` is a power loss in a `copy`.
+//! `recorder` decides what is logged, and `log` what is durable. `outcome` and `writeback` draw the
+//! crash outcome of each unsynced operation. `contents` rewrites files, and `names` rewrites
+//! directories. `inode` has the handles of both, and `report` what the disk tells its user. `pages`
+//! follows what is written through mappings, and what a failed sync loses. An `image` is a power
+//! loss in a `copy`.
 //!
 //! This is the interface for `seedbed-programs`, and it is not stable.
 
@@ -31,6 +32,8 @@ mod recorder;
 mod report;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod writeback;
 
 use std::cell::{RefCell, RefMut};
 use std::io;
@@ -66,11 +69,17 @@ impl Disk {
         Disk(Rc::new(Recorder::new(None).into()))
     }
 
-    /// Makes the disk behave about as ext4 does.
+    /// Makes sectors reach the disk in any order, each with a prefix of its writes. Otherwise a
+    /// power loss keeps, loses or tears each operation by itself.
+    pub fn with_sector_writeback(self) -> Disk {
+        self.recorder().write_back_sectors();
+        self
+    }
+
+    /// Makes names durable in their order. The sync of a file then covers its name too.
     ///
-    /// Names become durable in their order, and the sync of a file covers its name and those of its
-    /// new directories. A power loss keeps a prefix of the unsynced operations, and may cut the
-    /// next write short.
+    /// With [`with_sector_writeback`](Disk::with_sector_writeback), the disk behaves as ext4 does.
+    /// Without that, a power loss keeps a prefix of all operations, and may cut the next one short.
     pub fn with_journaled_names(self) -> Disk {
         self.recorder().journal_names();
         self
@@ -112,8 +121,26 @@ impl Disk {
     }
 
     /// The images of the power losses that are worth trying now. `seed` decides some of them.
+    ///
+    /// # Panics
+    /// Without [`with_sector_writeback`](Disk::with_sector_writeback).
     pub fn images_to_try(&self, seed: u64) -> Vec<Image> {
         self.recorder().images_to_try(seed)
+    }
+
+    /// The images of a kill within the last operation, if that is a write of several pages.
+    pub fn images_of_cut_write(&self) -> Vec<Image> {
+        self.recorder().images_of_cut_write()
+    }
+
+    /// The number of operations since the last power loss.
+    pub fn operations(&self) -> u64 {
+        self.recorder().operations()
+    }
+
+    /// Whether a limit of the disk's log has made an unsynced operation durable.
+    pub fn has_overflowed(&self) -> bool {
+        self.recorder().has_overflowed()
     }
 
     /// Copies the disk's directories into the directory `to`, and rewrites the copies by `image`.

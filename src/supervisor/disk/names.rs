@@ -51,6 +51,8 @@ pub(super) struct DirectoryOperation {
     pub displaced: Option<Rc<Inode>>,
     /// Whether `displaced` goes to `from`, as with `RENAME_EXCHANGE`.
     pub is_exchange: bool,
+    /// Whether `file` gets its first name.
+    pub creates_file: bool,
 }
 
 impl DirectoryOperation {

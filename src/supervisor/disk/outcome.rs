@@ -1,17 +1,19 @@
-//! The crash outcomes of unsynced operations: those that a seed draws, and those that a search
-//! tries.
+//! The crash outcomes of unsynced operations: what they are, and how a seed draws them for whole
+//! operations. `writeback` draws them for sectors.
 
 use std::ops::Range;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-const SECTOR: u64 = 512;
+pub(super) const SECTOR: u64 = 512;
+/// The size of a page, in bytes.
+pub(super) const PAGE: u64 = 4096;
 
 /// The most unsynced operations that a search singles out at one point.
 const SINGLED_OUT_MAX: usize = 4;
 /// The number of random power losses that a search tries at one point.
-const DRAWN: usize = 3;
+pub(super) const DRAWN: usize = 3;
 
 /// What a power loss does to one unsynced operation.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -37,7 +39,7 @@ pub(super) struct Write {
 }
 
 /// The random generator that draws the crash outcomes of one power loss.
-struct SeededRng(ChaCha8Rng);
+pub(super) struct SeededRng(ChaCha8Rng);
 
 /// An unsynced operation, as far as its crash outcome depends on it.
 pub(super) enum Shape {
@@ -51,7 +53,7 @@ pub(super) enum Shape {
 /// Draws a crash outcome for each of `operations`, in their order. With `is_ordered`, only a prefix
 /// of the operations survives, apart from pages.
 pub(super) fn draw(seed: u64, is_ordered: bool, operations: &[Shape]) -> Vec<CrashOutcome> {
-    let mut rng = SeededRng(ChaCha8Rng::seed_from_u64(seed));
+    let mut rng = SeededRng::new(seed);
     match rng.below(4) {
         0 => operations.iter().map(|_| CrashOutcome::Dropped).collect(),
         roll if roll == 1 || is_ordered => rng.prefix(operations, is_ordered),
@@ -59,37 +61,29 @@ pub(super) fn draw(seed: u64, is_ordered: bool, operations: &[Shape]) -> Vec<Cra
     }
 }
 
-/// The outcomes that a search tries for `operations`, besides keeping all: all are lost, a prefix
-/// is kept, one alone is lost or kept, or a seed from `seed` on decides. With `is_ordered`, only a
-/// page can be singled out.
-pub(super) fn to_try(seed: u64, is_ordered: bool, operations: &[Shape]) -> Vec<Vec<CrashOutcome>> {
-    let keeping = |is_kept: &dyn Fn(usize) -> bool| {
-        let outcome = |at| if is_kept(at) { CrashOutcome::Kept } else { CrashOutcome::Dropped };
-        Vec::from_iter((0..operations.len()).map(outcome))
-    };
-    let mut rng = SeededRng(ChaCha8Rng::seed_from_u64(seed));
-    let mut indices = Vec::from_iter(0..operations.len());
-    while indices.len() > SINGLED_OUT_MAX {
-        // Earlier points have had a chance at the older operations.
-        indices.remove(rng.below(indices.len() as u64 - 2) as usize);
-    }
-    let mut all = vec![keeping(&|_| false)];
-    for index in indices {
-        all.push(keeping(&|at| at < index));
-        if !is_ordered || matches!(operations[index], Shape::Page) {
-            all.extend([keeping(&|at| at != index), keeping(&|at| at == index)]);
-        }
-    }
-    all.extend((0..DRAWN).map(|_| draw(rng.0.next_u64(), is_ordered, operations)));
-    all
-}
-
 impl SeededRng {
-    fn below(&mut self, bound: u64) -> u64 {
+    pub fn new(seed: u64) -> Self {
+        SeededRng(ChaCha8Rng::seed_from_u64(seed))
+    }
+
+    /// Those of the operations with these `indices` that a search singles out.
+    pub fn singled_out(&mut self, mut indices: Vec<usize>) -> Vec<usize> {
+        while indices.len() > SINGLED_OUT_MAX {
+            // Earlier points have had a chance at the older operations.
+            indices.remove(self.index(indices.len() - 2));
+        }
+        indices
+    }
+
+    pub fn index(&mut self, bound: usize) -> usize {
+        self.below(bound as u64) as usize
+    }
+
+    pub fn below(&mut self, bound: u64) -> u64 {
         self.0.next_u64() % bound
     }
 
-    fn flip(&mut self) -> bool {
+    pub fn flip(&mut self) -> bool {
         self.below(2) == 0
     }
 
@@ -152,7 +146,7 @@ fn sectors(write: &Write) -> Range<u64> {
 
 /// Draws whether a failed sync loses each of its `pages` pages. Half of such syncs lose all.
 pub(super) fn lost_in_failed_sync(seed: u64, pages: usize) -> Vec<bool> {
-    let mut rng = SeededRng(ChaCha8Rng::seed_from_u64(seed));
+    let mut rng = SeededRng::new(seed);
     let loses_all = rng.flip();
     (0..pages).map(|_| loses_all || rng.flip()).collect()
 }

@@ -10,9 +10,7 @@ use std::sync::Arc;
 
 use super::contents::{Undo, for_each_block};
 use super::inode::Inode;
-
-/// The size of a page, in bytes.
-pub(super) const PAGE: u64 = 4096;
+use super::outcome::PAGE;
 
 /// The contents of some pages of a file, by their offsets.
 type Pages = BTreeMap<u64, Vec<u8>>;

@@ -94,6 +94,23 @@ impl Recorder {
         self.log.is_journaled = true;
     }
 
+    pub fn write_back_sectors(&mut self) {
+        self.log.writes_back_sectors = true;
+    }
+
+    pub fn has_overflowed(&self) -> bool {
+        self.log.has_overflowed
+    }
+
+    pub fn operations(&self) -> u64 {
+        self.log.next_serial()
+    }
+
+    pub fn images_of_cut_write(&mut self) -> Vec<Image> {
+        self.log_mapped_writes(Scope::All);
+        self.log.images_of_cut_write()
+    }
+
     pub fn uncovered(&self) -> Vec<Uncovered> {
         self.uncovered.iter().cloned().collect()
     }
@@ -222,6 +239,7 @@ impl Recorder {
         let change = self.place(path).and_then(|to| {
             let file = self.entry(&to)?;
             Ok(DirectoryOperation {
+                creates_file: file.is_directory || file.metadata()?.nlink() == 1,
                 file,
                 from: None,
                 to: Some(to),
@@ -243,6 +261,7 @@ impl Recorder {
                 file,
                 from: Some(from),
                 to: None,
+                creates_file: false,
                 displaced: None,
                 is_exchange: false,
             })
@@ -269,7 +288,14 @@ impl Recorder {
                 displaced => Some(displaced?),
             };
             let file = self.entry(&from)?;
-            Ok(DirectoryOperation { file, from: Some(from), to: Some(to), displaced, is_exchange })
+            Ok(DirectoryOperation {
+                file,
+                from: Some(from),
+                to: Some(to),
+                displaced,
+                is_exchange,
+                creates_file: false,
+            })
         });
         let result = execute()?;
         if result >= 0 {
@@ -365,6 +391,7 @@ impl Recorder {
         match reason {
             Unlogged::Volatile => {}
             Unlogged::TooLarge(file) => {
+                self.log.has_overflowed = true;
                 self.log.count_unlogged();
                 self.lost_pages.remove(&file);
                 self.take_mapped_writes(file, &(0..u64::MAX));

@@ -48,6 +48,20 @@ impl Recorder {
         Vec::new()
     }
 
+    pub fn write_back_sectors(&mut self) {}
+
+    pub fn has_overflowed(&self) -> bool {
+        false
+    }
+
+    pub fn operations(&self) -> u64 {
+        0
+    }
+
+    pub fn images_of_cut_write(&mut self) -> Vec<Image> {
+        Vec::new()
+    }
+
     pub fn uncovered(&self) -> Vec<Uncovered> {
         Vec::new()
     }

@@ -4,6 +4,8 @@ mod interpreter;
 mod model;
 mod pages;
 mod points;
+mod real;
+mod writeback;
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
-use super::{Log, Serial};
+use super::{EditedFile, Entry, Log, Serial};
+use crate::disk::contents::Edit;
 use crate::disk::copy::Copier;
 use crate::disk::image::{Image, LostOperation};
-use crate::disk::outcome::{self, CrashOutcome, Shape};
+use crate::disk::outcome::{self, CrashOutcome, PAGE, Shape};
 use crate::disk::report::{Origin, PowerLoss, Revived};
+use crate::disk::writeback::{Change, Operation, Writeback};
 use crate::disk::{contents, names};
 
 /// The unsynced operations that matter to a power loss, from the oldest on.
@@ -31,13 +34,48 @@ impl Unsynced<'_> {
 }
 
 impl Log {
-    fn unsynced(&self) -> Unsynced<'_> {
+    /// The edited files, except for temporary ones, which are gone in any case.
+    fn lasting_files(&self) -> impl Iterator<Item = &EditedFile> {
         let moved = self.directory_operations.iter().flat_map(|entry| entry.operation.files());
         let moved = BTreeSet::from_iter(moved.map(|file| file.identity));
+        let files = self.files.values();
+        files.filter(move |it| moved.contains(&it.inode.identity) || it.inode.has_name())
+    }
+
+    fn writeback(&self) -> Writeback {
         let mut all = BTreeMap::new();
-        // A temporary file is gone in any case.
-        let files = self.files.iter().filter(|(id, it)| moved.contains(id) || it.inode.has_name());
-        for entry in files.flat_map(|(_, file)| &file.edits).filter(|entry| !entry.is_durable) {
+        for EditedFile { edits, .. } in self.lasting_files() {
+            for Entry { serial, is_durable, operation, .. } in edits {
+                let change = match operation.edit.clone() {
+                    Edit::Zero(bytes) if operation.edit.is_metadata() => Change::Blocks(bytes.end),
+                    Edit::Write(bytes) | Edit::Zero(bytes) => Change::Bytes(bytes),
+                    Edit::SetLength(length) => Change::Length(length),
+                    Edit::Extend(length) => Change::Blocks(length),
+                };
+                let (file, old_length) = (edits[0].serial as usize, operation.old_length);
+                all.insert(
+                    *serial,
+                    Operation { file, old_length, change, is_durable: *is_durable },
+                );
+            }
+        }
+        for &Entry { serial, is_durable, .. } in &self.directory_operations {
+            let (file, change) = (serial as usize, Change::Name);
+            all.insert(serial, Operation { file, old_length: 0, change, is_durable });
+        }
+        Writeback::new(all.into_values().collect(), self.is_journaled)
+    }
+
+    fn draw(&self, seed: u64, unsynced: &Unsynced<'_>) -> Vec<CrashOutcome> {
+        match self.writes_back_sectors {
+            true => self.writeback().draw(seed),
+            false => outcome::draw(seed, self.is_journaled, &unsynced.shapes),
+        }
+    }
+
+    fn unsynced(&self) -> Unsynced<'_> {
+        let (edits, mut all) = (self.lasting_files().flat_map(|it| &it.edits), BTreeMap::new());
+        for entry in edits.filter(|entry| !entry.is_durable) {
             let shape = match entry.origin {
                 Origin::Mapping(_) => Shape::Page,
                 _ => entry.operation.as_write().map_or(Shape::Atomic, Shape::Write),
@@ -61,10 +99,11 @@ impl Log {
     pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<(PowerLoss, Revived)> {
         let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
         assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
-        let empty = Log { is_journaled: self.is_journaled, ..Log::default() };
+        let Log { is_journaled, writes_back_sectors, has_overflowed, .. } = *self;
+        let empty = Log { is_journaled, writes_back_sectors, has_overflowed, ..Log::default() };
         let log = std::mem::replace(self, empty);
         let unsynced = log.unsynced();
-        let outcomes = unsynced.not_kept(outcome::draw(seed, log.is_journaled, &unsynced.shapes));
+        let outcomes = unsynced.not_kept(log.draw(seed, &unsynced));
         let dropped = outcomes.values().filter(|it| **it == CrashOutcome::Dropped).count();
         let (kept, torn) = (unsynced.serials.len() - outcomes.len(), outcomes.len() - dropped);
         Ok((PowerLoss { kept, dropped, torn }, log.rewrite(directory, &outcomes, None)?))
@@ -73,7 +112,7 @@ impl Log {
     /// The image of the power loss that `seed` draws.
     pub fn image(&self, seed: u64) -> Image {
         let unsynced = self.unsynced();
-        self.image_with(&unsynced, outcome::draw(seed, self.is_journaled, &unsynced.shapes))
+        self.image_with(&unsynced, self.draw(seed, &unsynced))
     }
 
     /// The image of a crash, which keeps all operations.
@@ -81,10 +120,30 @@ impl Log {
         self.image_with(&Unsynced::default(), Vec::new())
     }
 
+    /// The images of a kill after the first page of the last operation, and before its last page,
+    /// if that operation is a write.
+    pub fn images_of_cut_write(&self) -> Vec<Image> {
+        let mut latest = self.lasting_files().filter_map(|file| file.edits.back());
+        let last = latest.find(|entry| entry.serial + 1 == self.next && !entry.is_durable);
+        let Some(&Edit::Write(Range { start, end })) = last.map(|it| &it.operation.edit) else {
+            return Vec::new();
+        };
+        let unsynced = self.unsynced();
+        let cuts = BTreeSet::from([(start + 1).next_multiple_of(PAGE), (end - 1) / PAGE * PAGE]);
+        let image = |length| {
+            let mut outcomes = vec![CrashOutcome::Kept; unsynced.shapes.len() - 1];
+            outcomes
+                .push(CrashOutcome::Torn { pieces: Vec::from_iter(Some(start..length)), length });
+            self.image_with(&unsynced, outcomes)
+        };
+        cuts.into_iter().filter(|cut| start < *cut && *cut < end).map(image).collect()
+    }
+
     /// The images of the power losses that a search tries now. Some may be equal.
     pub fn images_to_try(&self, seed: u64) -> Vec<Image> {
         let unsynced = self.unsynced();
-        let all = outcome::to_try(seed, self.is_journaled, &unsynced.shapes).into_iter();
+        assert!(self.writes_back_sectors, "a search needs the writeback of sectors");
+        let all = self.writeback().to_try(seed).into_iter();
         let images = all.map(|outcomes| self.image_with(&unsynced, outcomes));
         images.filter(|image| !image.lost.is_empty()).collect()
     }

@@ -84,7 +84,7 @@ impl Recorder {
     pub(super) fn log_mapped_writes(&mut self, scope: Scope) {
         let (mut files, bytes) = match scope {
             Scope::All => (Vec::from_iter(self.mapped.keys().copied()), 0..u64::MAX),
-            Scope::File(file) => (vec![file], 0..u64::MAX),
+            Scope::File(file) | Scope::Data(file) => (vec![file], 0..u64::MAX),
             Scope::Pages { file, start, end } => (vec![file], start..end),
             Scope::LastWrite(_) => return,
         };

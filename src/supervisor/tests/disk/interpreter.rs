@@ -60,6 +60,7 @@ pub struct Machine<'a> {
 
 pub fn with_machine(disk: fn(&Path) -> io::Result<Disk>, test: impl Fn(&mut Machine<'_>) + Sync) {
     let mut launch = guest(interpret);
+    launch.arguments.push("--include-ignored".into());
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("node");
     fs::create_dir(&folder).unwrap();
@@ -144,7 +145,7 @@ fn list(folder: &Path, prefix: &str) -> Vec<String> {
     lines.collect()
 }
 
-fn shown(bytes: &[u8]) -> String {
+pub fn shown(bytes: &[u8]) -> String {
     let runs = bytes.chunk_by(|one, other| one == other).map(|run| match run {
         [0, ..] => format!("0*{}", run.len()),
         [byte] => char::from(*byte).into(),
@@ -200,7 +201,7 @@ fn store(path: &str, offset: u64, bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-fn change_file(words: &[&str]) -> io::Result<()> {
+pub fn change_file(words: &[&str]) -> io::Result<()> {
     let slices = |one, other| [one, other].map(str::as_bytes).map(IoSlice::new);
     match *words {
         ["write", path, bytes] => open(path, 0)?.write_all(&data(bytes))?,
@@ -296,11 +297,20 @@ fn sync(words: &[&str]) -> io::Result<()> {
     match *words {
         ["fsync", path] => File::open(path)?.sync_all()?,
         ["fdatasync", path] => File::open(path)?.sync_data()?,
+        // This is one command, so that no listing of the folder comes between its calls.
+        ["replace-and-sync-folder", from, to] => {
+            fs::rename(from, to)?;
+            File::open(".")?.sync_all()?;
+        }
         ["sync"] => rustix::fs::sync(),
         ["syncfs", path] => rustix::fs::syncfs(File::open(path)?)?,
         ["sync_file_range", path] => {
             let file = File::open(path)?;
             syscall(libc::SYS_sync_file_range, &[file.as_raw_fd().into(), 0, 0, 7])?;
+        }
+        ["flush-page", path, page] => {
+            let (file, offset) = (File::open(path)?, 4096 * number(page) as i64);
+            syscall(libc::SYS_sync_file_range, &[file.as_raw_fd().into(), offset, 4096, 7])?;
         }
         ["msync", path] => {
             let address = map(&open(path, 0)?, PROT_READ, MAP_SHARED)?;

@@ -9,6 +9,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use seedbed_supervisor::disk::{Disk, PowerLoss};
 
 use super::interpreter::{Machine, with_machine};
+use super::writeback;
 
 /// The size of a record in bytes. A record has two sectors, so that it can be torn.
 const RECORD: usize = 1024;
@@ -57,13 +58,28 @@ impl State {
         self
     }
 
+    /// What else the writeback of sectors may leave of an operation: a write may extend its file
+    /// in part, and a truncation may zero sectors but keep the length.
+    fn after_part(&self, file: usize, operation: Operation) -> Vec<State> {
+        let length = self.files.get(&file).map_or(0, Vec::len);
+        let records = match operation {
+            Operation::Write(index, _) => length..index,
+            Operation::Truncate(new) => new..length,
+            _ => 0..0,
+        };
+        records.fold(vec![self.clone()], |states, index| {
+            let zeroed = |state: State| state.after(file, Operation::Write(index, None));
+            states.into_iter().flat_map(|it| [it.clone(), zeroed(it)]).collect()
+        })
+    }
+
     fn folder(&self) -> Folder {
         self.names.iter().map(|(name, file)| (*name, self.files[file].clone())).collect()
     }
 }
 
 /// A random script, and every state of the directory that a power loss may leave after it.
-fn script(random: &mut ChaCha8Rng) -> (String, BTreeSet<Folder>) {
+fn script(random: &mut ChaCha8Rng, by_sectors: bool) -> (String, BTreeSet<Folder>) {
     let mut below = |bound: usize| random.next_u32() as usize % bound;
     let (mut cache, mut commands) = (State::first(), Vec::new());
     let mut log: Vec<(usize, Operation, bool)> = Vec::new();
@@ -108,6 +124,9 @@ fn script(random: &mut ChaCha8Rng) -> (String, BTreeSet<Folder>) {
             if let (Operation::Write(index, _), false) = (operation, is_durable) {
                 next.push(state.clone().after(file, Operation::Write(index, None)));
             }
+            if by_sectors && !is_durable {
+                next.extend(state.after_part(file, operation));
+            }
             next.extend((!is_durable).then_some(state));
         }
         states = next;
@@ -136,7 +155,7 @@ fn power_losses_leave_the_folders_that_the_file_model_allows() {
     with_machine(Disk::new, |machine| {
         let (mut random, mut losses) = (ChaCha8Rng::seed_from_u64(0), Vec::new());
         for _ in 0..60 {
-            let (script, allowed) = script(&mut random);
+            let (script, allowed) = script(&mut random, false);
             let (mut found, is_small) = (BTreeSet::new(), allowed.len() <= 6);
             for seed in 0..1000 {
                 let (folder, loss) = outcome(machine, &script, random.next_u64());
@@ -179,11 +198,13 @@ fn an_image_is_what_the_same_power_loss_leaves() {
     ];
     let posix = |folder: &_| Disk::new(folder).map(Disk::with_mapped_pages);
     let journaled = |folder: &_| Ok(Disk::new(folder)?.with_mapped_pages().with_journaled_names());
-    for disk in [posix, journaled] as [fn(&Path) -> io::Result<Disk>; 2] {
+    for disk in [posix, journaled, writeback::posix, writeback::journaled]
+        as [fn(&Path) -> io::Result<Disk>; 4]
+    {
         with_machine(disk, |machine| {
             let (mut random, mut losses) = (ChaCha8Rng::seed_from_u64(1), 0);
             for further in FURTHER.iter().cycle().take(300) {
-                let script = format!("{further}; {}", script(&mut random).0);
+                let script = format!("{further}; {}", script(&mut random, false).0);
                 losses += u32::from(compare_image(machine, &script, random.next_u64()));
             }
             assert!(losses > 150, "{losses}");
@@ -193,10 +214,10 @@ fn an_image_is_what_the_same_power_loss_leaves() {
 
 #[test]
 fn the_images_that_a_search_tries_are_allowed_by_the_file_model() {
-    with_machine(Disk::new, |machine| {
+    with_machine(writeback::posix, |machine| {
         let (mut random, mut tried) = (ChaCha8Rng::seed_from_u64(2), 0);
         for seed in 0..60 {
-            let (script, allowed) = script(&mut random);
+            let (script, allowed) = script(&mut random, true);
             machine.reset(&[("a", &[b'x'; RECORD]), ("b", &[b'y'; 2 * RECORD])]);
             machine.run(&script);
             let mut by_signature = BTreeMap::new();

@@ -30,7 +30,7 @@ fn each_call_that_changes_or_syncs_a_file_is_one_point() {
 
 #[test]
 fn a_step_ends_before_its_call_and_an_image_names_what_it_lacks() {
-    with_machine(Disk::new, |machine| {
+    with_machine(super::writeback::posix, |machine| {
         machine.reset(&[("f", b"old")]);
         machine.run("create g");
         machine.points.stops.set(true);

@@ -107,7 +107,8 @@ impl Kernel {
                     return Err(Errno::EBADF);
                 }
                 let is_on_disk = matches!(file.status.st_mode & S_IFMT, S_IFREG | S_IFDIR);
-                is_on_disk.then(|| Scope::File(file.identity()))
+                let scope = if call.number() == SYS_fdatasync { Scope::Data } else { Scope::File };
+                is_on_disk.then(|| scope(file.identity()))
             }
         };
         Ok(scope.map(|scope| self.wait_for_sync(call, recorder, scope, 0)))
