@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: gzip.sh setup|work|check [OPTION...]
-# gzip removes a file before its compressed form is durable. So under `posix`, a power loss may
-# leave neither. That is documented, and the option `--synchronous` prevents it.
+# gzip removes a file before its compressed form is durable. So a power loss may leave neither.
+# That is documented, and the option `--synchronous` prevents it.
 
 verb=$1
 shift

@@ -1,4 +1,4 @@
-"""Libraries that store keys. Usage: work|check dumb|leveldb|lmdb|lmdb-writemap|lmdb-nosync
+"""Libraries that store keys. Usage: setup|work|check KIND
 
 Each write is made durable with what its library offers, and is then promised. The check also
 writes, and opens the store again.
@@ -7,7 +7,9 @@ writes, and opens the store again.
   dbm-dumb.md.
 - `leveldb`: folders are not synced, so it fails only under `posix`.
 - `lmdb` and `lmdb-writemap` pass under `journaled`. `lmdb-nosync` also has `MDB_NOSYNC`, so a power
-  loss undoes its writes to the mapping.
+  loss undoes its writes to the mapping. The setup creates these three stores.
+- `lmdb-new` is created by the command, with one write of two pages. If that is torn, the store
+  never opens.
 """
 
 import sys
@@ -82,12 +84,17 @@ def open_store(kind: str) -> Store:
         return Dumb()
     if kind == "leveldb":
         return LevelDb()
-    return Lmdb(writemap=kind != "lmdb", sync=kind != "lmdb-nosync")
+    return Lmdb(writemap=kind not in ("lmdb", "lmdb-new"), sync=kind != "lmdb-nosync")
 
 
 def value_of(key: bytes, kind: str) -> bytes:
     """LevelDB gets large values, so that it begins a second log."""
     return (key + b";") * (3000 if kind == "leveldb" else 300)
+
+
+def setup(kind: str) -> None:
+    if kind in ("lmdb", "lmdb-writemap", "lmdb-nosync"):
+        open_store(kind).close()
 
 
 def work(kind: str) -> None:
@@ -109,4 +116,4 @@ def check(kind: str) -> None:
         sys.exit("a write is lost")
 
 
-{"work": work, "check": check}[sys.argv[1]](sys.argv[2])
+{"setup": setup, "work": work, "check": check}[sys.argv[1]](sys.argv[2])
