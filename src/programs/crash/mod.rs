@@ -43,7 +43,7 @@ pub const POINTS_MAX: usize = 1_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fault {
-    /// The processes are killed, and all that they have written survives.
+    /// The processes are killed, and each finished write survives. A long one may be cut short.
     Crash,
     /// The power is lost, on a file system that keeps names in their order but not data, like ext4.
     PowerLoss,
