@@ -20,7 +20,7 @@ const NODES: u8 = 2;
 const PHASES: u8 = 3;
 
 /// The size of the cases on which all engines are compared. Their settings may add calls.
-const SMALL: Size =
+pub const SMALL: Size =
     Size { nodes: NODES, clients: 1, calls: 1, phases: PHASES, messages: 2, timers: 2 };
 
 pub const INVARIANT: &str = "the phases are allowed";

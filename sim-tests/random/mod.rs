@@ -14,6 +14,7 @@ mod features;
 mod graph;
 mod laws;
 mod mix;
+mod regressions;
 mod subsumption;
 mod table;
 

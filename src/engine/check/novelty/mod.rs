@@ -271,7 +271,12 @@ impl Search<'_> {
     fn judge(&mut self, id: StateId) -> Result<(), End> {
         let shared = self.shared;
         let world = shared.world_of(self.archive.packed(id));
-        let Some(candidate) = shared.evaluator.examine(&world) else { return Ok(()) };
+        // A run to quiescence that reaches its limit takes long, and most states would repeat it.
+        let candidate = match shared.evaluator.doubt() {
+            Some(_) => shared.evaluator.so_far(&world),
+            None => shared.evaluator.examine(&world),
+        };
+        let Some(candidate) = candidate else { return Ok(()) };
         self.archive.end_at(id);
         if let Cause::Nondeterminism(difference) = candidate.cause {
             return Err(End::Stopped(Stop::NondeterministicLibrary(difference)));

@@ -53,7 +53,8 @@ fn with_arrivals(
     for (from, to, msg) in std::mem::take(&mut next.waiting.answers) {
         // A run ends with a violation, and who takes no inputs gets the answer later.
         let ends = next.system.broken.is_some() || arrivals.len() == most;
-        if ends || next.system.node(to).status != Status::Up {
+        // The receiver is read in any case, so that no cache takes this result for all receivers.
+        if next.system.node(to).status != Status::Up || ends {
             continue;
         }
         let marks = std::mem::take(&mut next.waiting.marks);
@@ -61,7 +62,9 @@ fn with_arrivals(
         let arrival = TransitionKind::Deliver(from, to, msg).into();
         if !next.perform(&arrival)?.is_empty() {
             // The client draws something, so this arrival is a step of its own.
-            return with_arrivals(world, action, arrivals.len());
+            let shorter = with_arrivals(world, action, arrivals.len())?;
+            shorter.0.system.seen.add(&next.system.seen);
+            return Ok(shorter);
         }
         // They belong to the whole step.
         next.waiting.marks.splice(..0, marks);

@@ -8,7 +8,7 @@
 use crate::protocol::NodeId;
 use crate::world::base::Interval;
 use crate::world::state::{Draws, Topic, World};
-use crate::world::step::Transition;
+use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::{Client, FinalCall, System};
 
 use super::interpreter::{Interpreter, Point, Uncached};
@@ -101,7 +101,7 @@ impl World {
     pub(crate) fn is_quiescent(&self) -> bool {
         let copy = self.without_final_calls();
         let clients = copy.system.clients.clone();
-        let interpreter = UntilChange { steps: Uncached::default(), clients, has_changed: false };
+        let interpreter = UntilChange { clients, ..UntilChange::default() };
         let mut settling = Settling::new(copy, interpreter);
         settling.settle(ROUNDS_TO_SETTLE, |_| false).is_ok() && !settling.interpreter.has_changed
     }
@@ -144,10 +144,38 @@ impl World {
 }
 
 /// Runs the protocol, and ends the rounds once a step has changed a node or a client.
+#[derive(Default)]
 struct UntilChange {
     steps: Uncached,
     clients: Vec<Client>,
     has_changed: bool,
+    /// The deliveries and firings whose other choices have been tried.
+    tried: Vec<TransitionKind>,
+}
+
+impl UntilChange {
+    /// Whether `action` changes a node or a client with any value of its choices. The rounds try
+    /// only one value for a message or a timer that does not come again.
+    fn may_change(&mut self, world: &World, action: &Transition) -> bool {
+        if action.choices.is_empty() || self.tried.contains(&action.kind) {
+            return false;
+        }
+        self.tried.push(action.kind);
+        let topic = match action.kind {
+            TransitionKind::Fire(node, _) => Some(Topic::Timers(node)),
+            TransitionKind::Deliver(from, to, msg) => {
+                let mut flights = world.waiting.flights.iter();
+                flights.position(|flight| flight.what() == (from, to, msg)).map(Topic::Arrival)
+            }
+            _ => None,
+        };
+        let mut alternatives = Vec::new();
+        topic.into_iter().for_each(|topic| world.steps_to_settle(topic, &mut alternatives));
+        alternatives.iter().filter(|it| it.kind == action.kind).any(|alternative| {
+            let mut copy = world.clone();
+            self.steps.apply(&mut copy, alternative) || copy.system.clients != self.clients
+        })
+    }
 }
 
 impl Interpreter for UntilChange {
@@ -166,6 +194,7 @@ impl Interpreter for UntilChange {
     }
 
     fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
+        self.has_changed = self.has_changed || self.may_change(world, action);
         let changes_node = self.steps.apply(world, action);
         self.has_changed |= changes_node || world.system.clients != self.clients;
         changes_node
