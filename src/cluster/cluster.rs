@@ -201,8 +201,8 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.spared_points.push(point.into()))
     }
 
-    /// Lets a power loss undo all that POSIX allows. By default, it undoes only the latest
-    /// operations, and the `fsync` of a file also covers its creation. ext4 can lose more.
+    /// Lets a power loss undo all that POSIX allows. By default, it undoes what ext4 may: names
+    /// keep their order, but data does not.
     pub fn posix_file_system(self) -> Self {
         self.with(|it| it.set("file-system", "posix"))
     }

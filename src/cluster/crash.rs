@@ -1,8 +1,10 @@
 //! Crash tests of two closures: one stores something, and the other checks what each fault leaves.
 
-use std::io;
+use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Termination};
+use std::{env, io};
 
+use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::package::Package;
 use seedbed_programs::crash::{self, Command, Fault, Options, POINTS_MAX, Test};
 use seedbed_programs::harness::limits::Limits;
@@ -20,6 +22,10 @@ const SETUP: &str = "setup";
 const COMMAND: &str = "command";
 const CHECK: &str = "check";
 
+/// The variable with the folder of a saved state, in which only the check is to run.
+const RECHECK_VARIABLE: &str = "SEEDBED_RECHECK";
+const BACKTRACE_VARIABLE: &str = "RUST_BACKTRACE";
+
 /// The means by which the first closure of a [`CrashTest`] says what it has stored.
 #[derive(Debug)]
 #[non_exhaustive]
@@ -36,7 +42,8 @@ impl Promises {
 }
 
 /// A test that crashes a closure before each system call that changes or syncs a file, with and
-/// without a power loss. A second closure checks each state that these faults leave.
+/// without a power loss, and that fails each write and sync. A second closure checks each state
+/// that these faults leave.
 ///
 /// ```no_run
 /// use std::fs;
@@ -55,13 +62,18 @@ impl Promises {
 /// ```
 ///
 /// Each closure runs in [a process of its own](crate#each-node-runs-the-test-again), in a working
-/// folder that is empty at first. It may return what a `#[test]` may, and start any runtime.
+/// folder that is empty at first. So give a store a relative path, and none from `tempdir()`. A
+/// closure may return what a `#[test]` may, and start any runtime.
 #[must_use = "a crash test does nothing until something is asserted about it"]
 pub struct CrashTest {
     setup: Option<Main>,
     command: Main,
     check: Main,
     harshest: Fault,
+    /// Whether writes and syncs fail, if the test says so.
+    has_disk_errors: Option<bool>,
+    recoveries: usize,
+    fails_fast: bool,
     points_max: usize,
     seed: u64,
 }
@@ -80,6 +92,9 @@ impl CrashTest {
             command: Box::new(|_| command(Promises).report()),
             check: Box::new(move |_| check(promises()).report()),
             harshest: Fault::PowerLoss,
+            has_disk_errors: None,
+            recoveries: 0,
+            fails_fast: false,
             points_max: POINTS_MAX,
             seed: 0,
         }
@@ -99,6 +114,24 @@ impl CrashTest {
     /// Tries only crashes, after which all that was written survives.
     pub fn without_power_loss(self) -> CrashTest {
         CrashTest { harshest: Fault::Crash, ..self }
+    }
+
+    /// Sets whether each write and sync fails in a run of its own, with `EIO`, or with `ENOSPC`
+    /// after a short write. The command may then fail or panic, but its promises must hold. This is
+    /// the default, unless the test is [`without_power_loss`](Self::without_power_loss).
+    pub fn disk_errors(self, is_on: bool) -> CrashTest {
+        CrashTest { has_disk_errors: Some(is_on), ..self }
+    }
+
+    /// Also crashes the check in a sample of so many `states`, such as 10, and then runs it again.
+    /// The check must accept whatever it has itself written before such a crash.
+    pub fn crash_recovery(self, states: usize) -> CrashTest {
+        CrashTest { recoveries: states, ..self }
+    }
+
+    /// Stops at the first failure, which may have a milder cause than the one that is reported.
+    pub fn fail_fast(self) -> CrashTest {
+        CrashTest { fails_fast: true, ..self }
     }
 
     /// Sets the most points that are tried. The default is 1,000. With more, a sample is tried, and
@@ -143,8 +176,9 @@ impl CrashTest {
         node::run(Node { names: vec![name], index: 0, port: 0 }, main, true)
     }
 
-    /// Runs the test, which has `position` clusters or crash tests before it.
-    fn run(&self, position: u32) -> Result<crash::Report, String> {
+    /// The test that has `position` clusters or crash tests before it, and the folder for its
+    /// failures.
+    fn definition(&self, position: u32) -> Result<(Test, PathBuf), String> {
         let package = Package::current();
         let origin = simulation::running_test(&package, position)?;
         let words = node::command(&origin)?;
@@ -159,17 +193,34 @@ impl CrashTest {
             environment: node::inherited_variables(),
             has_closures: true,
             harshest: self.harshest,
+            has_disk_errors: self.has_disk_errors.unwrap_or(self.harshest != Fault::Crash),
+            recoveries: self.recoveries,
             points_max: self.points_max,
             seed: self.seed,
             limits: Limits::default(),
         };
         let digest = digest_of(&(&origin.package, &origin.target, &origin.name, position)) as u32;
-        let out = package.failures().join(format!("crash-{digest:08x}"));
-        test.run(&Options {
+        Ok((test, package.failures().join(format!("crash-{digest:08x}"))))
+    }
+
+    fn run(&self, mut test: Test, out: &Path) -> Result<crash::Report, String> {
+        let name = Some(test.name.clone());
+        let again = TestCommand { package: Package::current(), test: name, is_exact: true };
+        let options = Options {
             jobs: simulation::jobs(),
-            out: &out,
+            out,
             shows_progress: false,
             warn: &warn,
+            fails_fast: self.fails_fast,
+            recheck: &|state| format!("{RECHECK_VARIABLE}={} {again}", quoted_path(state)),
+        };
+        test.run(&options).map_err(|reason| {
+            // Backtraces would slow a search down, so only a test that can't begin gets them.
+            let Some(value) = env::var(BACKTRACE_VARIABLE).ok().filter(|it| it != "0") else {
+                return reason;
+            };
+            test.environment.insert(BACKTRACE_VARIABLE.to_owned(), value);
+            test.run(&options).err().unwrap_or(reason)
         })
     }
 
@@ -184,7 +235,14 @@ impl CrashTest {
             None => {}
         }
         let case = Case::begin(format!("crash test {}", position + 1));
-        let report = match self.run(position) {
+        let (test, out) = match self.definition(position) {
+            Ok(definition) => definition,
+            Err(reason) => case.refuse(&reason),
+        };
+        if let Some(state) = requested_state(&out) {
+            return recheck(test, &state, case);
+        }
+        let report = match self.run(test, &out) {
             Ok(report) => report,
             Err(reason) => case.refuse(&reason),
         };
@@ -198,5 +256,29 @@ impl CrashTest {
             true => println!("{text}"),
             false => warn(&text),
         }
+    }
+}
+
+/// The saved state that `SEEDBED_RECHECK` names, if it is of the test whose failures go to `out`.
+fn requested_state(out: &Path) -> Option<PathBuf> {
+    let state = PathBuf::from(env::var_os(RECHECK_VARIABLE).filter(|path| !path.is_empty())?);
+    if state.parent().and_then(Path::file_name) == out.file_name() {
+        return Some(state);
+    }
+    let (state, out) = (state.display(), out.display());
+    warn(&format!("{RECHECK_VARIABLE}: {state} is not in {out}, so that crash test runs whole"));
+    None
+}
+
+/// Runs the check of `test` in a saved `state`, and ends the `case` with its result.
+#[track_caller]
+fn recheck(test: Test, state: &Path, case: Case) {
+    match test.recheck(state) {
+        Ok(recheck) if recheck.ending.is_success() => {
+            case.end(None);
+            recheck.lines.iter().for_each(|line| warn(line));
+        }
+        Ok(recheck) => case.fail(&recheck.lines.join("\n")),
+        Err(reason) => case.refuse(&reason),
     }
 }

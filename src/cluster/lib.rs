@@ -89,6 +89,7 @@
 //! | `SEEDBED_FOR=60s` | simulates further seeds for this long |
 //! | `SEEDBED_REPLAY=FILE` | replays a trace, with `RUST_LOG` and `RUST_BACKTRACE` |
 //! | `SEEDBED_CORE=NODE[@SECONDS]` | writes a core file in a replay, by default at its end |
+//! | `SEEDBED_RECHECK=FOLDER` | runs a [`CrashTest`]'s check in a saved state, with backtraces |
 //! | `SEEDBED_KEEP=1` | keeps the trace of a failure in `reports/regressions/clusters` |
 //! | `SEEDBED_KEEP=FILE` | assigns a trace to the test that runs, and keeps it |
 //! | `SEEDBED_JUNIT=FILE` | writes one JUnit XML file for all tests of a run |

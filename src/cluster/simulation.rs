@@ -191,7 +191,8 @@ impl Simulation {
         if verdict == Verdict::Holds {
             // libtest hides the notes of a test that passes.
             let name = &self.origin.name;
-            Test::warnings(summary).iter().for_each(|text| warn(&format!("in `{name}`, {text}")));
+            let warnings = Test::warnings(summary).into_iter().chain(summary.totals.points.notes());
+            warnings.for_each(|text| warn(&format!("in `{name}`, {text}")));
         }
         if verdict.violation().is_none() {
             notes.extend(Test::statistics(summary));

@@ -48,6 +48,9 @@ pub struct Output {
     /// Whether the program has begun a line of stdout that it has not ended yet.
     #[doc(hidden)]
     pub has_unfinished_line: bool,
+    /// The most lines of stdout that one write has ended, if one has ended several.
+    #[doc(hidden)]
+    pub lines_at_once: Option<usize>,
     /// Whether any process but the program's first one is running.
     #[doc(hidden)]
     pub has_other_processes: bool,
@@ -192,6 +195,8 @@ pub(crate) struct Capture {
     lines: Vec<String>,
     /// The bytes of stdout after its last line end.
     partial_line: Vec<u8>,
+    /// The most of `lines` that one write has ended.
+    lines_at_once: usize,
     stderr: Vec<u8>,
     /// The bytes that count towards `BYTES_MAX` since `reset_limits`.
     byte_count: usize,
@@ -202,7 +207,8 @@ pub(crate) struct Capture {
 impl Capture {
     pub fn push(&mut self, stream: Stream, bytes: &[u8]) -> Result<(), Failure> {
         self.byte_count += bytes.len();
-        self.line_count += bytes.iter().filter(|byte| **byte == b'\n').count();
+        let lines = bytes.iter().filter(|byte| **byte == b'\n').count();
+        self.line_count += lines;
         if self.byte_count > BYTES_MAX {
             return Err(Failure::OutputLimit(BYTES_MAX));
         }
@@ -213,6 +219,7 @@ impl Capture {
             self.stderr.extend(bytes);
             return Ok(());
         }
+        self.lines_at_once = self.lines_at_once.max(lines);
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.partial_line.extend(piece);
             if let Some(line) = self.partial_line.strip_suffix(b"\n") {
@@ -246,6 +253,7 @@ impl Capture {
         let stderr = String::from_utf8_lossy(finished.as_slice()).into_owned();
         let (stdout, has_unfinished_line) =
             (std::mem::take(&mut self.lines), !self.partial_line.is_empty());
-        Output { stdout, stderr, has_unfinished_line, ..Output::default() }
+        let lines_at_once = Some(std::mem::take(&mut self.lines_at_once)).filter(|it| *it > 1);
+        Output { stdout, stderr, has_unfinished_line, lines_at_once, ..Output::default() }
     }
 }

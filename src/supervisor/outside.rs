@@ -25,6 +25,8 @@ struct Record {
     own: BTreeSet<Identity>,
     /// The other files that the run has read, or that have been in the way of a new one.
     read: BTreeSet<Identity>,
+    /// The watched paths, each with whether the run has looked it up.
+    watched: BTreeMap<PathBuf, bool>,
 }
 
 /// The record of what the programs of one run do outside its directory. Clones share the record.
@@ -35,6 +37,34 @@ impl OutsideFiles {
     /// An empty record for the run whose folders are all in `run`, a path without symbolic links.
     pub fn new(run: &Path) -> Self {
         Self(Rc::new(Record { run: run.to_owned(), ..Record::default() }.into()))
+    }
+
+    /// Watches whether the run reads the files at these real `paths`. To ask for the metadata or
+    /// the existence of a file counts as a read.
+    #[must_use]
+    pub fn watching(self, paths: &BTreeSet<PathBuf>) -> Self {
+        self.0.borrow_mut().watched.extend(paths.iter().map(|path| (path.clone(), false)));
+        self
+    }
+
+    /// The [watched](Self::watching) files that the run has read, without having replaced them.
+    pub fn watched_reads(&self) -> BTreeSet<PathBuf> {
+        let Record { watched, read, .. } = &*self.0.borrow();
+        let is_read = |path: &Path| Identity::at(path).is_some_and(|file| read.contains(&file));
+        let reads = watched.iter().filter(|(path, is_looked_up)| **is_looked_up || is_read(path));
+        reads.map(|(path, _)| path.clone()).collect()
+    }
+
+    pub(crate) fn is_watching(&self) -> bool {
+        !self.0.borrow().watched.is_empty()
+    }
+
+    /// Notes that the real `path` is looked up, in order to read its file or its metadata.
+    pub(crate) fn note_lookup(&self, path: &Path) {
+        let Record { watched, own, .. } = &mut *self.0.borrow_mut();
+        if let Some(is_looked_up) = watched.get_mut(path) {
+            *is_looked_up |= Identity::at(path).is_none_or(|file| !own.contains(&file));
+        }
     }
 
     /// The files and directories outside the run's directory that a program has created, written or

@@ -35,10 +35,12 @@ pub enum CallKind {
     /// The call writes to an Internet socket, or to the standard output of a program that has no
     /// network.
     Send,
+    /// The call is `sync_file_range`, which makes nothing durable. Only crash tests list it.
+    SyncFileRange,
 }
 
 impl CallKind {
-    /// All kinds of call.
+    /// The kinds of call at which a fault can strike a server.
     pub const ALL: [CallKind; 12] = [
         CallKind::Create,
         CallKind::Write,
@@ -59,6 +61,11 @@ impl CallKind {
         matches!(self, CallKind::Chmod | CallKind::Chown | CallKind::Touch | CallKind::Setxattr)
     }
 
+    /// Whether a disk error can hit the call.
+    pub fn can_fail(self) -> bool {
+        matches!(self, CallKind::Write | CallKind::Allocate | CallKind::Sync)
+    }
+
     /// The verb by which listings name the kind.
     pub fn verb(self) -> &'static str {
         match self {
@@ -74,6 +81,7 @@ impl CallKind {
             CallKind::Setxattr => "setxattr",
             CallKind::Sync => "sync",
             CallKind::Send => "send",
+            CallKind::SyncFileRange => "sync_file_range",
         }
     }
 }
@@ -101,8 +109,20 @@ impl Display for Point {
     }
 }
 
+/// The part of its file that the call at a point concerns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Extent {
+    /// The offset of the first byte; `None` for a truncation.
+    pub offset: Option<u64>,
+    /// The number of bytes, or the length of the file after a truncation.
+    pub length: u64,
+    /// The number of bytes that a write stores if the disk fills up within it, if that can happen.
+    #[serde(skip)]
+    pub short_length: Option<u64>,
+}
+
 /// The error with which a disk fails a write or a sync.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DiskError {
     /// An error of input or output.
@@ -127,10 +147,13 @@ pub enum Decision {
     /// The call fails. A write then changes nothing. After a sync, the pages that it was to write
     /// count as clean, although some or all of them have not reached the disk.
     Fail(DiskError),
+    /// The write stores only so many bytes, and returns that number.
+    Shorten(u64),
 }
 
 /// The part of a simulation that decides what happens at the points of one program.
 pub trait Observer {
-    /// Decides what happens at `point`, which the program has reached.
-    fn decide(&self, point: &Point) -> Decision;
+    /// Decides what happens at `point`, which the program has reached. `extent` looks up the bytes
+    /// of the call, which takes some system calls.
+    fn decide(&self, point: &Point, extent: &dyn Fn() -> Option<Extent>) -> Decision;
 }

@@ -7,10 +7,11 @@ use seedbed::cli::extension::{cores, size, threads, warn};
 use seedbed_support::digest::digest_of;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::output::FAILURES;
+use serde_json::json;
 
 use super::options::cpu_limit;
 use super::{output, signals};
-use crate::crash::{Command, Fault, Options, POINTS_MAX, Test};
+use crate::crash::{Command, Fault, Options, POINTS_MAX, RECOVERIES, Test};
 use crate::harness::limits::Limits;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::NO_VERDICT;
@@ -19,11 +20,14 @@ use crate::servers::file::FileSystem;
 /// The characters that give a line a meaning which only a shell knows.
 const SHELL_CHARACTERS: &str = "|&;<>()$`*?[{~#\n";
 
+/// The default of `--memory`.
+const MEMORY: &str = "1G";
+
 #[derive(clap::Args)]
 pub struct CrashOptions {
     /// The command that stores something, and its arguments. It prints a line for each promise,
     /// such as a write that is durable now
-    #[arg(last = true, required = true)]
+    #[arg(last = true, required_unless_present = "recheck")]
     command: Vec<String>,
     /// The shell command that checks what a fault has left. It reads the promises so far from
     /// standard input, and exits with 0 if they hold
@@ -41,6 +45,21 @@ pub struct CrashOptions {
     /// Tries only crashes
     #[arg(long, conflicts_with = "file_system")]
     no_power_loss: bool,
+    /// Fails no write and no sync. By default, each fails in a run of its own
+    #[arg(long)]
+    no_disk_errors: bool,
+    /// Fails writes and syncs even with `--no-power-loss`
+    #[arg(long, conflicts_with = "no_disk_errors")]
+    disk_errors: bool,
+    /// Also crashes the check in N states, by default 10, and then runs it again
+    #[arg(long, value_name = "N")]
+    crash_recovery: Option<Option<usize>>,
+    /// Stops at the first failure
+    #[arg(long)]
+    fail_fast: bool,
+    /// Runs only the check, with backtraces, in the saved state of a failure
+    #[arg(long, value_name = "FOLDER")]
+    recheck: Option<PathBuf>,
     /// The most points to try. Of a command with more, a sample is tried, and a pass is incomplete
     #[arg(long, value_name = "N", default_value_t = POINTS_MAX)]
     points: usize,
@@ -48,7 +67,7 @@ pub struct CrashOptions {
     #[arg(long, default_value_t = 0)]
     seed: u64,
     /// The memory that each command may use
-    #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
+    #[arg(long, value_name = "SIZE", default_value = MEMORY, value_parser = size)]
     memory: u64,
     /// The CPU time for which the check may compute without waiting. The other commands get 12
     /// times as much
@@ -62,8 +81,8 @@ pub struct CrashOptions {
     jobs: usize,
     /// Prints one JSON object
     ///
-    /// Each of its `failures` has the mildest `fault` that causes it: crash, power-loss or
-    /// posix-power-loss.
+    /// Each of its `failures` has the mildest `fault` that causes it: crash, power-loss,
+    /// disk-error, recovery-crash or posix-power-loss.
     #[arg(long)]
     json: bool,
 }
@@ -107,11 +126,44 @@ impl CrashOptions {
                 FileSystem::Journaled => Fault::PowerLoss,
                 FileSystem::Posix => Fault::PosixPowerLoss,
             },
+            has_disk_errors: self.disk_errors || !(self.no_disk_errors || self.no_power_loss),
+            recoveries: self.crash_recovery.map_or(0, |count| count.unwrap_or(RECOVERIES)),
             points_max: self.points,
             seed: self.seed,
             limits: Limits { memory_max: self.memory, cpu_max: self.cpu_limit },
         })
     }
+
+    /// The shell command that runs the check again in the state that is saved in `state`.
+    fn recheck_command(&self, state: &Path) -> String {
+        let check = shlex::try_quote(&self.check).expect("no argument has a null character");
+        let words = [
+            Some(format!("{} crash --recheck {}", output::own_name(), output::quoted_path(state))),
+            (self.folder != Path::new("."))
+                .then(|| format!("--folder {}", output::quoted_path(&self.folder))),
+            (self.seed != 0).then(|| format!("--seed {}", self.seed)),
+            (size(MEMORY) != Ok(self.memory)).then(|| format!("--memory {}K", self.memory >> 10)),
+            (self.cpu_limit != Limits::default().cpu_max)
+                .then(|| format!("--cpu-limit {}s", self.cpu_limit.as_secs_f64())),
+            Some(format!("--check {check}")),
+        ];
+        Vec::from_iter(words.into_iter().flatten()).join(" ")
+    }
+}
+
+/// Runs the check of `test` in the state that is saved in `state`, and returns the exit status.
+fn recheck(test: Test, state: &Path, is_json: bool) -> Result<u8, String> {
+    let recheck = test.recheck(state)?;
+    let ending = &recheck.ending;
+    if is_json {
+        let verdict = if ending.is_success() { "holds" } else { "violated" };
+        output::print_json(
+            &json!({ "verdict": verdict, "ending": ending.clause(), "output": ending.log }),
+        );
+    } else {
+        output::print_lines(&recheck.lines);
+    }
+    Ok((!ending.is_success()).into())
 }
 
 /// Runs a crash test, and returns the exit status.
@@ -121,13 +173,18 @@ pub fn run(options: &CrashOptions) -> Result<u8, String> {
     let out = options.out.join(format!("crash-{digest:08x}"));
     let tell = |text: &str| warn(format_args!("seedbed: {text}"));
     signals::watch();
+    if let Some(state) = &options.recheck {
+        return recheck(test, state, options.json);
+    }
     let result = test.run(&Options {
         jobs: options.jobs,
         out: &out,
         shows_progress: !options.json,
         warn: &tell,
+        fails_fast: options.fail_fast,
+        recheck: &|state| options.recheck_command(state),
     });
-    if interrupted() {
+    if interrupted() && result.is_err() {
         tell("interrupted, and ended without a result");
         return Ok(NO_VERDICT);
     }

@@ -1,34 +1,30 @@
 //! Checks the states of a crash test on all cores, and groups those that fail.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
-use seedbed_supervisor::disk::LostOperation;
 use seedbed_supervisor::local::{Tracer, with_tracer};
+use seedbed_support::interrupt::interrupted;
 
+use super::checker::{Checked, Checker, Checks};
+use super::failure::Cause;
 use super::machine::supervised;
-use super::states::StateId;
-use crate::harness::one_shot::Ending;
+use super::report::{EarlyEnd, SHOWN_MAX};
+use super::states::{State, StateId, States};
+use super::{Fault, Options};
+use crate::harness::one_shot::{Ending, Flow, GO_ON};
 use crate::harness::points::without_numbers;
+use crate::harness::scratch;
 
 /// The number of checks that hang or exceed a limit at which a search ends, since each takes long.
 const SLOW_FAILURES_MAX: usize = 3;
 
-/// A state that is ready to be checked.
-pub struct State {
-    pub id: StateId,
-    /// The folder with the state's files, as a machine has them.
-    pub root: PathBuf,
-    /// The number of promises that were made before the fault.
-    pub promises: usize,
-    pub lost: Vec<LostOperation>,
-}
-
-/// The result of the check in a state.
-type Checked = (State, Result<Ending, String>);
+/// A state with the result of its check.
+type Answer = (State, Result<Checked, String>);
 
 /// What tells one failure from another: how the check ends, and the lines that it prints, without
 /// numbers.
@@ -36,8 +32,12 @@ type Symptom = (String, BTreeSet<String>);
 
 /// The states in which the check fails with one symptom.
 pub struct Group {
-    /// The state with the mildest fault that loses least, and the check's result there.
-    pub example: (State, Ending),
+    /// The state with the mildest fault that loses least.
+    pub example: State,
+    /// The check's result in the example.
+    pub ending: Ending,
+    /// Whether the files of the example have been written again. The check has used up the first.
+    pub is_written: bool,
     pub states: usize,
 }
 
@@ -46,97 +46,135 @@ pub struct Group {
 pub struct Findings {
     pub groups: BTreeMap<Symptom, Group>,
     pub states: usize,
+    /// The host's files that the command changes, and that a check has read.
+    pub uncovered_reads: BTreeSet<PathBuf>,
+    pub early_end: Option<EarlyEnd>,
     slow_failures: usize,
 }
 
-impl Findings {
-    /// Adds the result of a check. Fails if the check could not be run to its end.
-    fn add(&mut self, (state, ending): Checked) -> Result<(), String> {
-        let ending = ending?;
-        self.states += 1;
-        if ending.is_success() {
-            return Ok(());
-        }
-        self.slow_failures +=
-            usize::from(ending.failure.as_ref().is_none_or(|it| it.is_resource_limit()));
-        let symptom = (ending.clause(), ending.log.lines().map(without_numbers).collect());
-        let rank = |state: &State| (state.id.fault, state.lost.len(), state.id);
-        let group = match self.groups.remove(&symptom) {
-            Some(Group { example, states }) if rank(&example.0) < rank(&state) => {
-                Group { example, states: states + 1 }
-            }
-            known => {
-                Group { example: (state, ending), states: known.map_or(1, |it| it.states + 1) }
-            }
-        };
-        self.groups.insert(symptom, group);
-        Ok(())
-    }
-
-    /// Whether so many checks have taken long that the search has ended.
-    pub fn is_cut_short(&self) -> bool {
-        self.slow_failures >= SLOW_FAILURES_MAX
-    }
+/// The order in which states are preferred as examples.
+fn rank(state: &State) -> ((Cause, Fault, Fault), usize, StateId) {
+    let lost = state.recovery.iter().chain([&state.outage]).map(|outage| outage.lost.len());
+    (state.id.harshness(), lost.sum(), state.id)
 }
-
-/// A function that makes all states, and passes each to its argument until that returns false.
-type Produce<'a> =
-    &'a (dyn Fn(&Tracer, &mut dyn FnMut(State) -> bool) -> Result<(), String> + Sync);
-
-/// A function that runs the check in a state.
-type Check<'a> = &'a (dyn Fn(&Tracer, &State) -> Result<Ending, String> + Sync);
 
 /// The checks that have been ordered, whose results are taken in the order of their states.
-#[derive(Default)]
-struct Collector {
-    awaited: VecDeque<Receiver<Checked>>,
+pub struct Collector<'a> {
+    pub states: &'a States<'a>,
+    pub tracer: &'a Tracer,
+    pub options: &'a Options<'a>,
+    orders: Sender<(State, Sender<Answer>)>,
+    awaited: VecDeque<Receiver<Answer>>,
     findings: Findings,
-    error: Option<String>,
 }
 
-impl Collector {
-    /// Waits for results until at most `awaited_max` are missing. Returns whether the search goes
-    /// on.
-    fn collect(&mut self, awaited_max: usize) -> bool {
-        while self.error.is_none() && !self.findings.is_cut_short() {
+impl Collector<'_> {
+    /// Orders the check of `state`, and says whether the search goes on.
+    pub fn order(&mut self, state: State) -> Flow {
+        let (sender, answer) = channel();
+        self.awaited.push_back(answer);
+        // If no thread takes the order, its answer is missed.
+        let _ = self.orders.send((state, sender));
+        self.collect(self.options.jobs + 1)
+    }
+
+    pub fn has_ended(&self) -> bool {
+        self.findings.early_end.is_some()
+    }
+
+    /// Waits for results until at most `awaited_max` are missing.
+    fn collect(&mut self, awaited_max: usize) -> Flow {
+        while !self.has_ended() {
             if self.awaited.len() <= awaited_max {
-                return true;
+                return GO_ON;
             }
-            let checked = self.awaited.pop_front().and_then(|result| result.recv().ok());
-            let checked = checked.ok_or_else(|| "a check can't be started".to_owned());
-            self.error = checked.and_then(|checked| self.findings.add(checked)).err();
+            let answer = self.awaited.pop_front().and_then(|answer| answer.recv().ok());
+            let (state, checked) = answer.ok_or("a check can't be started")?;
+            // Ctrl-C may also have ended that check.
+            if interrupted() {
+                self.findings.early_end = Some(EarlyEnd::Interrupt);
+                break;
+            }
+            let Checked { ending, uncovered_reads } = checked?;
+            self.findings.states += 1;
+            self.findings.uncovered_reads.extend(uncovered_reads);
+            if !ending.is_success() {
+                self.add_failure(state, ending);
+            }
         }
-        false
+        Ok(ControlFlow::Break(()))
+    }
+
+    fn add_failure(&mut self, state: State, ending: Ending) {
+        let Findings { groups, slow_failures, early_end, .. } = &mut self.findings;
+        *slow_failures +=
+            usize::from(ending.failure.as_ref().is_none_or(|it| it.is_resource_limit()));
+        if self.options.fails_fast {
+            *early_end = Some(EarlyEnd::FirstFailure);
+        } else if *slow_failures == SLOW_FAILURES_MAX {
+            *early_end = Some(EarlyEnd::SlowChecks);
+        }
+        let symptom = (ending.clause(), ending.log.lines().map(without_numbers).collect());
+        let mut group = Group { example: state, ending, is_written: false, states: 1 };
+        if let Some(known) = groups.get_mut(&symptom) {
+            known.states += 1;
+            if rank(&known.example) < rank(&group.example) {
+                return;
+            }
+            group.states = known.states;
+            scratch::remove(&known.example.root);
+            known.is_written = false;
+        }
+        // After Ctrl-C, there is no time to repeat a run.
+        if groups.values().filter(|group| group.is_written).count() < SHOWN_MAX {
+            group.write(self.states, self.tracer);
+        }
+        groups.insert(symptom, group);
     }
 }
 
-/// Runs `check` in each state that `produce` makes, on `jobs` threads. The result does not depend
-/// on that number.
-pub fn check_all(jobs: usize, produce: Produce<'_>, check: Check<'_>) -> Result<Findings, String> {
-    let (orders, queue) = channel::<(State, Sender<Checked>)>();
+impl Group {
+    /// Writes the files of the example again, if its run can be repeated.
+    pub fn write(&mut self, states: &States<'_>, tracer: &Tracer) {
+        if !self.is_written
+            && let Ok(state) = states.find(tracer, self.example.id)
+        {
+            (self.example, self.is_written) = (state, true);
+        }
+    }
+}
+
+/// Runs the check in each state that `produce` orders. The result does not depend on the number of
+/// jobs.
+pub fn check_all(
+    (states, checks): (&States<'_>, &Checks<'_>),
+    options: &Options<'_>,
+    produce: &mut (dyn FnMut(&mut Collector<'_>) -> Result<(), String> + Send),
+) -> Result<Findings, String> {
+    let (orders, queue) = channel::<(State, Sender<Answer>)>();
     let queue = Mutex::new(queue);
     let next_order = || queue.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
     let work = |tracer: &Tracer| {
-        while let Some((state, result)) = next_order() {
-            let ending = check(tracer, &state);
+        let mut checker = Checker::new(checks, tracer);
+        while let Some((state, answer)) = next_order() {
+            let checked = checker.check(&state.root, &state.promises);
             // The search may have ended.
-            let _ = result.send((state, ending));
+            let _ = answer.send((state, checked));
         }
     };
     thread::scope(|scope| {
-        for _ in 0..jobs {
+        for _ in 0..options.jobs {
             // A thread that can't supervise drops its orders, so that nothing waits for them.
             scope.spawn(|| with_tracer(work).map_err(|_| std::iter::from_fn(next_order).count()));
         }
         supervised(move |tracer| {
-            let mut collector = Collector::default();
-            produce(tracer, &mut |state| {
-                let (sender, result) = channel();
-                collector.awaited.push_back(result);
-                orders.send((state, sender)).is_ok() && collector.collect(jobs + 1)
-            })?;
-            collector.collect(0);
-            collector.error.map_or(Ok(collector.findings), Err)
+            let (awaited, findings) = Default::default();
+            let mut collector = Collector { states, tracer, options, orders, awaited, findings };
+            match produce(&mut collector).and_then(|()| collector.collect(0)) {
+                _ if interrupted() => collector.findings.early_end = Some(EarlyEnd::Interrupt),
+                result => drop(result?),
+            }
+            Ok(collector.findings)
         })
     })
 }

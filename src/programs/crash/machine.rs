@@ -3,18 +3,15 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 use std::sync::OnceLock;
 
-use seedbed_supervisor::disk::Disk;
 use seedbed_supervisor::local::{Devices, Mount, Namespace, Tracer, with_tracer};
 use seedbed_supervisor::network::Interface;
-use seedbed_supervisor::point::{CallKind, Decision, Observer, Point};
 use seedbed_supervisor::{Failure, Launch, Output, Rules};
 use seedbed_support::digest::digest_of;
 
 use super::Test;
-use crate::harness::one_shot::{Ending, Patience, run_to_exit};
+use crate::harness::one_shot::{Ending, Flow, Patience, run_to_exit};
 use crate::harness::scratch::set_mode;
 use crate::servers::closures::Report;
 use crate::servers::cluster::OWN_FOLDER;
@@ -24,33 +21,34 @@ pub const FOLDER: &str = "node";
 /// The name of the machine's `/tmp` within its folder.
 pub const TMP: &str = "tmp";
 
-/// The nanoseconds by which the wall clock of each role is later than that of the one before.
-const ROLE_OFFSET: i64 = 2 * 3_600 * 1_000_000_000;
-
-/// The commands of a crash test.
+/// The commands of a crash test. Their numbers decide their seeds.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Role {
     Setup = -1,
     Command = 0,
     Check = 1,
+    /// The check, in a run that is followed by another one.
+    Recovery = 2,
 }
 
 impl Role {
+    /// The nanoseconds by which the wall clock is later than that of the command.
+    fn clock_offset(self) -> i64 {
+        let minutes = match self {
+            Role::Setup => -120,
+            Role::Command => 0,
+            Role::Recovery => 90,
+            Role::Check => 120,
+        };
+        minutes * 60 * 1_000_000_000
+    }
+
     /// A check that polls for ever should be given up within seconds.
     fn patience(self) -> Patience {
         match self {
             Role::Setup | Role::Command => Patience { seconds: 3_600, steps: 200_000 },
-            Role::Check => Patience { seconds: 120, steps: 20_000 },
+            Role::Check | Role::Recovery => Patience { seconds: 120, steps: 20_000 },
         }
-    }
-}
-
-/// The observer that ends a step at each point of a file.
-struct AtFiles;
-
-impl Observer for AtFiles {
-    fn decide(&self, point: &Point) -> Decision {
-        if point.kind == CallKind::Send { Decision::Proceed } else { Decision::Stop }
     }
 }
 
@@ -99,7 +97,7 @@ impl<'a> Machine<'a> {
         let command = match role {
             Role::Setup => test.setup.as_ref().expect("only a test with a setup runs one"),
             Role::Command => &test.command,
-            Role::Check => &test.check,
+            Role::Check | Role::Recovery => &test.check,
         };
         // Only a supervised program finds a path in the copy of the folder.
         let is_path = command.words[0].contains('/') && !test.has_closures;
@@ -114,20 +112,22 @@ impl<'a> Machine<'a> {
         launch.environment.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
         launch.environment.extend(command.environment.clone());
         (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V4);
-        (launch.memory_max, launch.cpu_max) =
-            (test.limits.memory_max, test.limits.of_step(role != Role::Check));
+        (launch.memory_max, launch.cpu_max) = (
+            test.limits.memory_max,
+            test.limits.of_step(matches!(role, Role::Setup | Role::Command)),
+        );
         launch
     }
 
-    /// Runs the command of `role` to its exit, with the lines of `input`. With a `disk`, each of
-    /// its steps ends at a point, unless it waits or exits. `observe` gets the output of each step.
+    /// Runs the command of `role` to its exit, with the lines of `input`. It has the machine's own
+    /// devices besides these `devices`. `observe` gets the output of each step.
     pub fn run(
         &self,
         role_and_input: (Role, &[String]),
-        disk: Option<&Disk>,
-        observe: &mut dyn FnMut(&Output) -> Result<(), String>,
+        devices: Devices,
+        observe: &mut dyn FnMut(&Output) -> Flow,
     ) -> Result<Ending, String> {
-        let ending = self.execute(role_and_input, disk, observe)?;
+        let ending = self.execute(role_and_input, devices, observe)?;
         if let Some(failure @ Failure::Unsupervised(_)) = &ending.failure {
             self.supervisor_failure.get_or_init(|| failure.clone());
         }
@@ -137,25 +137,23 @@ impl<'a> Machine<'a> {
     fn execute(
         &self,
         (role, input): (Role, &[String]),
-        disk: Option<&Disk>,
-        observe: &mut dyn FnMut(&Output) -> Result<(), String>,
+        devices: Devices,
+        observe: &mut dyn FnMut(&Output) -> Flow,
     ) -> Result<Ending, String> {
         let launch = self.launch(role);
         let cannot_start =
             |error| format!("{} can't be started: {error}", launch.program.display());
         let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), launch.seed);
         let devices = Devices {
-            disk: disk.cloned(),
-            observer: disk.map(|_| Rc::new(AtFiles) as Rc<dyn Observer>),
             interface: Some(interface.clone()),
             namespace: Some(self.namespace.clone()),
-            ..Devices::default()
+            ..devices
         };
         let mut process = match self.tracer.spawn_with(&launch, devices) {
             Ok(process) => process,
             Err(error) => return Ending::of_start(error, role.patience()).map_err(cannot_start),
         };
-        process.set_clock_offset(role as i64 * ROLE_OFFSET);
+        process.set_clock_offset(role.clock_offset());
         input.iter().for_each(|line| process.queue(line));
         process.end_input();
         run_to_exit((&mut process, &interface), role.patience(), &mut |output| {

@@ -5,39 +5,60 @@
 //! changes a file or syncs. There, an *image* is a copy of the folder as a crash or a power loss
 //! would leave it. The *check* runs in each distinct image, and gets the promises so far.
 //!
-//! The command runs once to count its points, once for each model of the file system, and again to
-//! save the images of failures. All these runs are the same.
+//! The command runs once to count its points, once for each model of the file system, once for each
+//! disk error, and again to save the images of failures. These runs are the same up to their faults.
 //!
 //! Each module depends only on those above it.
 //!
 //! | module | contents |
 //! |---|---|
 //! | `folder` | the copy of the user's folder, and its limits |
+//! | `calls` | the calls at the points of a run, and the disk error that fails one |
+//! | `promises` | the promises of a run, and whether they seem to be buffered |
 //! | `machine` | where the setup, the command and the checks run |
-//! | `states` | the runs of the command, and the images at its points |
+//! | `checker` | the check of one state |
+//! | `run` | a run that stops at each point |
+//! | `failure` | the faults that lead to a state, in words |
+//! | `states` | the series of states that faults leave |
+//! | `recovery` | the sample of states whose recovery is crashed |
+//! | `saved` | the saved states of failures |
 //! | `report`, `page` | the result, as text, JSON and HTML |
-//! | `findings` | the checks of all images, on all cores |
-//! | `search` | the course of a test, and its verdict |
+//! | `findings` | the checks of all states, on all cores |
+//! | `evidence` | the controls, which decide whether a search without a failure is a pass |
+//! | `search` | all distinct states, from the mildest fault on |
+//! | `course` | the course of a test, from its setup to its report |
 
+mod calls;
+mod checker;
+mod course;
+mod evidence;
+mod failure;
 mod findings;
 mod folder;
 mod machine;
 mod page;
+mod promises;
+mod recovery;
 mod report;
+mod run;
+mod saved;
 mod search;
 mod states;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
 use crate::harness::limits::Limits;
-pub use report::{Failure, Report};
-pub use search::Options;
+pub use failure::Failure;
+pub use report::Report;
 
 /// The most points that a test tries by default.
 pub const POINTS_MAX: usize = 1_000;
+
+/// The number of states whose recovery is crashed, unless the user gives another one.
+pub const RECOVERIES: usize = 10;
 
 /// A kind of fault. Each kind can leave all that the earlier ones can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -74,9 +95,29 @@ pub struct Test {
     pub has_closures: bool,
     /// The harshest kind of fault that is tried.
     pub harshest: Fault,
+    /// Whether each write and sync of the command fails in a run of its own.
+    pub has_disk_errors: bool,
+    /// The number of states in which the check is crashed, and then run again.
+    pub recoveries: usize,
     /// The most points that are tried. Of a command with more, a sample is.
     pub points_max: usize,
     /// The seed of the commands' schedules and random bytes, and of the random power losses.
     pub seed: u64,
     pub limits: Limits,
+}
+
+/// How a crash test is run.
+pub struct Options<'a> {
+    /// The number of checks at a time.
+    pub jobs: usize,
+    /// The folder in which the test's failures are saved. It is replaced if there are any.
+    pub out: &'a Path,
+    /// Whether a terminal gets a progress line.
+    pub shows_progress: bool,
+    /// Gets what the user should know before the search begins.
+    pub warn: &'a (dyn Fn(&str) + Sync),
+    /// Whether the search ends at its first failure.
+    pub fails_fast: bool,
+    /// Gives the shell command that runs the check again in a saved state.
+    pub recheck: &'a (dyn Fn(&Path) -> String + Sync),
 }

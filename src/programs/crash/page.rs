@@ -2,10 +2,13 @@
 
 use std::path::Path;
 
+use seedbed_supervisor::point::CallKind;
 use seedbed_support::markup::{self, Assets, escaped};
 use serde_json::Value;
 
-use super::report::{Failure, Report};
+use super::calls::{Call, Outcome};
+use super::failure::{Failure, Outage, Part};
+use super::report::Report;
 use crate::harness::store::write;
 
 const TEMPLATE: &str = include_str!("page/page.html");
@@ -14,14 +17,47 @@ const ASSETS: Assets<'static> = Assets { styles: &[include_str!("page/page.css")
 /// The most failures on a page, and the most lines in each of their lists.
 const ITEMS_MAX: usize = 200;
 
+/// What has become of `call` in `outage`. The word is also the class of its row.
+fn outcome(call: &Call, outage: &Outage) -> &'static str {
+    match (outage.loss_of(call), call.disk_error) {
+        (Some(loss), _) if loss.is_torn => "torn",
+        (Some(_), _) => "lost",
+        (_, Some(Outcome::Fails(_))) => "failed",
+        (_, Some(Outcome::ShortWrite(_))) => "short",
+        _ if matches!(call.point.kind, CallKind::Sync | CallKind::SyncFileRange) => "done",
+        _ => "survived",
+    }
+}
+
+/// The table of the calls before `outage`, with a row for each gap between them.
+fn table_of_calls(label: &str, outage: &Outage) -> String {
+    let (mut rows, mut next) = (String::new(), 1);
+    for call in &outage.calls {
+        if let omitted @ 1.. = call.number - std::mem::replace(&mut next, call.number + 1) {
+            rows += &format!("<tr><td>survived</td><td>... {omitted} more</td></tr>");
+        }
+        let (outcome, call) = (outcome(call, outage), escaped(&call.to_string()));
+        rows += &format!("<tr class='{outcome}'><td>{outcome}</td><td>{call}</td></tr>");
+    }
+    format!("<dt>{label}</dt><dd><div class='calls' tabindex='0'><table>{rows}</table></div></dd>")
+}
+
+fn row((label, lines): Part) -> String {
+    let text = lines.join("\n");
+    match lines.is_empty() {
+        true => String::new(),
+        false => format!("<dt>{label}</dt><dd><pre class='{label}'>{}</pre></dd>", escaped(&text)),
+    }
+}
+
 fn section((number, failure): (usize, &Failure)) -> String {
-    let row = |(label, lines): (&str, Vec<String>)| {
-        format!(
-            "<dt>{label}</dt><dd><pre class='{label}'>{}</pre></dd>",
-            escaped(&lines.join("\n"))
-        )
-    };
-    let rows = String::from_iter(failure.parts(ITEMS_MAX).into_iter().map(row));
+    let mut rows = String::new();
+    for (label, program, outage) in failure.outages() {
+        rows.extend((!outage.calls.is_empty()).then(|| table_of_calls(label, outage)));
+        rows.extend(outage.parts(program, ITEMS_MAX).map(row));
+    }
+    rows.extend(failure.results(ITEMS_MAX).map(row));
+    rows += &row(("recheck", Vec::from_iter(failure.recheck.clone())));
     format!("<section><h2>{number}. {}</h2><dl>{rows}</dl></section>", escaped(&failure.headline()))
 }
 

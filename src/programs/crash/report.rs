@@ -3,97 +3,65 @@
 use std::path::PathBuf;
 
 use seedbed_supervisor::disk::Uncovered;
-use seedbed_supervisor::point::Point;
 use seedbed_support::plural::counted;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::Fault;
+use super::failure::Failure;
+use super::{Fault, Test};
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::Verdict;
 
 /// The most failures that are listed in full, and saved.
 pub const SHOWN_MAX: usize = 10;
-/// The most lost operations, and the most lines of the check's output, that a listing has.
+/// The most calls, lost operations and lines of the check's output that a listing has.
 const LINES_MAX: usize = 8;
 
-/// One way in which the check fails, with the mildest state in which it does.
-#[derive(Serialize)]
-pub struct Failure {
-    /// The mildest kind of fault after which the check fails in this way.
-    pub fault: Fault,
-    /// The number of the point at which the fault strikes, from 1. The exit follows the last point.
-    pub point: usize,
-    /// The call before which the fault strikes; `None` if the command has exited.
-    pub call: Option<Point>,
-    /// The last calls before the fault.
-    pub calls_before: Vec<Point>,
-    /// The operations that the fault has lost or torn, in words.
-    pub lost: Vec<String>,
-    /// The number of promises before the fault.
-    pub promises: usize,
-    pub last_promise: Option<String>,
-    /// What the check does, such as `exits with status 1`.
-    pub ending: String,
-    /// What the check prints.
-    pub output: String,
-    /// The number of states in which the check fails in this way.
-    pub states: usize,
-    /// Where the state is saved, if it is. The promises are in a file beside that folder.
-    #[serde(serialize_with = "lossy")]
-    pub folder: Option<PathBuf>,
+/// Why a search has ended before its last state.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EarlyEnd {
+    SlowChecks,
+    FirstFailure,
+    Interrupt,
 }
 
-/// A path need not be Unicode, but a string of JSON must be.
-fn lossy<S: Serializer>(path: &Option<PathBuf>, serializer: S) -> Result<S::Ok, S::Error> {
-    path.as_ref().map(|path| path.to_string_lossy()).serialize(serializer)
+/// What a search has tried besides the points of the command.
+#[derive(Default, Serialize)]
+pub struct Coverage {
+    /// The number of runs with a disk error that were followed to their end.
+    pub disk_errors: usize,
+    /// The number of such runs that have exceeded a limit, or have not reached their error.
+    pub unfinished_disk_errors: usize,
+    /// The number of states in which the recovery was crashed.
+    pub recoveries: usize,
+    /// The number of states from which those were chosen.
+    pub recovery_candidates: usize,
+    /// The number of points of the crashed recoveries.
+    pub recovery_points: usize,
+    pub tried_recovery_points: usize,
 }
 
-/// The last `most` of `lines`, after a line that counts the others.
-fn last_lines(lines: Vec<String>, most: usize) -> Vec<String> {
-    let omitted = lines.len().saturating_sub(most);
-    let count = (omitted > 0).then(|| format!("... {} more", omitted));
-    count.into_iter().chain(lines.into_iter().skip(omitted)).collect()
-}
-
-impl Failure {
-    /// The kind of fault that the failure needs, and what the check does.
-    pub fn headline(&self) -> String {
-        let when = match self.fault {
-            Fault::Crash => "after a crash",
-            Fault::PowerLoss => "only after a power loss",
-            Fault::PosixPowerLoss => "only under `posix`, after a power loss",
-        };
-        format!("{when}, the check {} ({})", self.ending, counted(self.states, "state"))
+impl Coverage {
+    /// The clauses that say which faults of `test` have not happened.
+    pub fn caveats(&self, test: &Test) -> impl Iterator<Item = String> {
+        let runs = counted(self.unfinished_disk_errors, "run");
+        let unfinished = format!("{runs} with a disk error could not be followed to the end");
+        let no_recovery = "no recovery is crashed, since the check changes no file where it passes";
+        let caveats = [
+            (self.unfinished_disk_errors > 0).then_some(unfinished),
+            (test.recoveries > 0 && self.recoveries == 0).then(|| no_recovery.to_owned()),
+        ];
+        caveats.into_iter().flatten()
     }
 
-    /// The parts of the failure's description, each with its label. No list has more than `most`
-    /// lines.
-    pub fn parts(&self, most: usize) -> Vec<(&'static str, Vec<String>)> {
-        let numbers = self.point - self.calls_before.len()..;
-        let calls =
-            numbers.zip(&self.calls_before).map(|(number, call)| format!("{number} {call}"));
-        let fault = match &self.call {
-            _ if self.fault == Fault::Crash && !self.lost.is_empty() => {
-                format!("during call {}", self.point - 1)
-            }
-            Some(call) => format!("before {} {call}", self.point),
-            None => "after the command's exit".to_owned(),
-        };
-        let promised = match &self.last_promise {
-            Some(last) => format!("{}, up to: {last}", counted(self.promises, "line")),
-            None => "nothing".to_owned(),
-        };
-        let saved = self.folder.iter().map(|folder| quoted(&[folder.display().to_string()]));
-        let parts = [
-            ("calls", calls.collect()),
-            ("fault", vec![fault]),
-            ("lost", last_lines(self.lost.clone(), most)),
-            ("promised", vec![promised]),
-            ("check", last_lines(self.output.lines().map(str::to_owned).collect(), most)),
-            ("saved", saved.collect()),
-        ];
-        parts.into_iter().filter(|(_, lines)| !lines.is_empty()).collect()
+    fn note(&self) -> Option<String> {
+        let Coverage { recoveries, tried_recovery_points: tried, .. } = self;
+        let states = counted(self.recovery_candidates, "state");
+        let points = counted(self.recovery_points, "point");
+        let note =
+            format!("the recovery is crashed in {recoveries} of {states}, at {tried} of {points}");
+        (*recoveries > 0).then_some(note)
     }
 }
 
@@ -110,8 +78,11 @@ pub struct Report {
     /// The number of distinct states that were checked.
     pub states: usize,
     pub promises: usize,
-    /// Whether the search has ended early, because several checks have taken long.
-    pub is_cut_short: bool,
+    pub early_end: Option<EarlyEnd>,
+    /// What a search without an early end has tried.
+    pub coverage: Option<Coverage>,
+    /// The switch that would crash the recovery, if the test lacks it.
+    pub missing_switch: Option<&'static str>,
     /// The clauses that weaken a pass.
     pub caveats: Vec<String>,
     /// The writes that no fault undoes.
@@ -122,17 +93,20 @@ pub struct Report {
 }
 
 impl Report {
-    /// The report of a test that has ended without any result, for this `reason`.
-    pub(super) fn incomplete(name: &str, harshest: Fault, reason: String) -> Report {
+    /// The report of a `test` that has not checked any state.
+    pub(super) fn new(test: &Test, verdict: Verdict) -> Report {
+        let switch = if test.has_closures { ".crash_recovery(..)" } else { "--crash-recovery" };
         Report {
-            name: name.to_owned(),
-            verdict: Verdict::incomplete(reason),
-            harshest,
+            name: test.name.clone(),
+            verdict,
+            harshest: test.harshest,
+            missing_switch: (test.recoveries == 0).then_some(switch),
             points: 0,
             tried_points: 0,
             states: 0,
             promises: 0,
-            is_cut_short: false,
+            early_end: None,
+            coverage: None,
             caveats: Vec::new(),
             uncovered: Vec::new(),
             failures: Vec::new(),
@@ -159,12 +133,26 @@ impl Report {
             Verdict::Incomplete { reason } if self.states == 0 => format!("incomplete: {reason}"),
             Verdict::Incomplete { reason } => format!("incomplete after {extent}: {reason}"),
         };
-        let faults = match self.harshest {
-            Fault::Crash => "only crashes",
-            Fault::PowerLoss => "crashes, and power losses under `journaled`",
-            Fault::PosixPowerLoss => "crashes and power losses",
+        excerpt(&format!("{}: {result} ({})", self.name, self.faults()), usize::MAX)
+    }
+
+    /// The kinds of fault that were tried, and for a pass the one that was not.
+    fn faults(&self) -> String {
+        let errors = self.coverage.as_ref().map(|it| it.disk_errors).filter(|count| *count > 0);
+        let tried = match (self.harshest, errors.map(|count| counted(count, "disk error"))) {
+            (Fault::Crash, None) => "only crashes".to_owned(),
+            (Fault::Crash, Some(errors)) => format!("crashes and {errors}"),
+            (Fault::PowerLoss, None) => "crashes, and power losses under `journaled`".to_owned(),
+            (Fault::PowerLoss, Some(errors)) => {
+                format!("crashes, {errors}, and power losses under `journaled`")
+            }
+            (Fault::PosixPowerLoss, None) => "crashes and power losses".to_owned(),
+            (Fault::PosixPowerLoss, Some(errors)) => format!("crashes, {errors} and power losses"),
         };
-        excerpt(&format!("{}: {result} ({faults})", self.name), usize::MAX)
+        match self.missing_switch.filter(|_| self.verdict == Verdict::Holds) {
+            Some(switch) => format!("{tried}; none in the recovery without `{switch}`"),
+            None => tried,
+        }
     }
 
     /// The notes below the first line.
@@ -175,8 +163,15 @@ impl Report {
             }
             way => format!("no fault undoes {way}"),
         });
-        let early_end = "the search has ended early, because several checks hang or exceed a limit";
-        uncovered.chain(self.is_cut_short.then(|| early_end.to_owned())).collect()
+        let early_end = self.early_end.filter(|_| !self.failures.is_empty()).map(|early_end| {
+            let why = match early_end {
+                EarlyEnd::SlowChecks => "because several checks hang or exceed a limit",
+                EarlyEnd::FirstFailure => "at its first failure",
+                EarlyEnd::Interrupt => "because it was interrupted",
+            };
+            format!("the search has ended early, {why}: it may lack failures, and milder causes")
+        });
+        uncovered.chain(early_end).chain(self.coverage.as_ref().and_then(Coverage::note)).collect()
     }
 
     /// The lines that describe the failures.
@@ -196,13 +191,19 @@ impl Report {
                 format!("The page has {}.", counted(more, "more failure")),
             ]);
         }
+        let mut lines = Vec::from_iter(lines.iter().map(|line| excerpt(line, 300)));
         if let Some(page) = &self.page {
             lines.extend([
                 String::new(),
-                format!("view: {}", quoted(&[page.display().to_string()])),
+                format!("view:    {}", quoted(&[page.display().to_string()])),
             ]);
         }
-        lines.iter().map(|line| excerpt(line, 300)).collect()
+        if let Some(command) = self.failures.iter().find_map(|failure| failure.recheck.as_ref()) {
+            // A check may be a script of several lines.
+            let text = format!("recheck: {command}");
+            lines.extend(text.split('\n').map(|line| excerpt(line, usize::MAX)));
+        }
+        lines
     }
 
     /// The whole report as one JSON object.
@@ -217,7 +218,9 @@ impl Report {
         report["caveats"] = json!(self.caveats);
         report["uncovered"] = json!(self.uncovered);
         report["notes"] = json!(self.notes());
-        report["failures"] = json!(self.failures);
+        report["failures"] = self.failures.iter().map(Failure::json).collect();
+        report["coverage"] = json!(self.coverage);
+        report["early_end"] = json!(self.early_end);
         report["page"] = json!(self.page.as_ref().map(|page| page.to_string_lossy()));
         report
     }

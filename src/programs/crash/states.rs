@@ -1,238 +1,275 @@
-//! The runs of a crash test's command, and the states that faults leave at its points.
+//! The series of states that faults leave. Each series comes from one run, and can be repeated.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-use std::{fs, io};
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
 
-use seedbed_supervisor::disk::{Disk, Image, Uncovered, copy_directory};
-use seedbed_supervisor::local::{Namespace, Tracer};
-use seedbed_supervisor::point::Point;
+use seedbed_supervisor::disk::Image;
+use seedbed_supervisor::local::Tracer;
+use seedbed_supervisor::point::{CallKind, DiskError};
 use seedbed_support::digest::digest_of;
 
-use super::folder::Size;
-use super::machine::{FOLDER, Machine, Role, SupervisorFailure, TMP};
-use super::{Fault, Test};
-use crate::harness::points::{Context, Stage};
-use crate::harness::random::Random;
+use super::Fault;
+use super::calls::{self, Injection};
+use super::failure::{Cause, Outage};
+use super::run::{Moment, Program, Recording, Workload};
+use crate::harness::one_shot::{Flow, GO_ON};
 use crate::harness::scratch;
 
-/// The most points of a command.
-const POINTS_LIMIT: usize = 50_000;
-/// The most promises of a command.
-const PROMISES_LIMIT: usize = 100_000;
-/// The number of points after which the size of the folder is measured again.
-const MEASURED_EVERY: usize = 256;
+/// The number of points after a disk error at which a crash interrupts its handling.
+const POINTS_AFTER_ERROR: usize = 4;
+/// The number of moments with new promises after a disk error at which the power is lost.
+const PROMISES_AFTER_ERROR: usize = 2;
+/// The most points at which one recovery is crashed.
+pub const RECOVERY_POINTS_MAX: usize = 50;
 
-/// A moment at which the command stands still: at one of its points, or after its exit.
-pub struct Moment<'a> {
-    /// The number of earlier points.
-    pub index: usize,
-    /// The call that the command is about to make; `None` after its exit.
-    pub call: Option<&'a Point>,
-    /// The promises so far.
-    pub promises: &'a [String],
-    disk: &'a Disk,
-    namespace: &'a Namespace,
+/// The place of a state in its series.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position {
+    pub fault: Fault,
+    /// The index of the state's moment.
+    pub moment: usize,
+    /// The position of the state's image among those of its moment and its fault.
+    image: usize,
 }
 
-/// What the command does in each of its runs.
-#[derive(Default)]
-pub struct Recording {
-    /// The call at each point.
-    pub calls: Vec<Point>,
-    pub promises: Vec<String>,
-    /// Whether there are several promises, and none precedes the last point.
-    has_buffered_promises: bool,
-    /// Whether a promise was begun before a point, and ended after it.
-    has_split_promise: bool,
-    /// Whether the command has left a process behind at its exit.
-    leaves_process: bool,
-    /// The files that the command has mapped for writing.
-    mapped: Vec<String>,
-    /// The writes that no fault can undo.
-    pub uncovered: Vec<Uncovered>,
-    /// Whether a limit of the disk has made an unsynced operation durable.
-    pub has_overflowed: bool,
+/// The states of one run.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Series {
+    /// Crashes of the command, and power losses under `journaled` if the test has any.
+    Plain,
+    /// The same after a disk error, at a few moments.
+    DiskError(Injection),
+    /// The same in a check that runs in this state of the plain series.
+    Recovery(Position),
+    /// Power losses under `posix`.
+    Posix,
 }
 
 /// The identity of a state within a test.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StateId {
-    pub fault: Fault,
-    /// The index of the state's moment.
-    pub moment: usize,
-    /// The position of the state's image among those of its moment and its fault.
-    pub image: usize,
+    pub series: Series,
+    pub position: Position,
 }
 
-/// The command of a test, with the folder from which each of its runs starts.
-pub struct Workload<'a> {
-    pub test: &'a Test,
-    pub supervisor_failure: &'a SupervisorFailure,
-    /// The test's temporary folder.
-    pub scratch: &'a Path,
-    /// The folder with the files that the setup has left, as a machine has them.
-    pub prepared: &'a Path,
-}
-
-pub fn uncopied(error: io::Error) -> String {
-    format!("a state of the folder can't be copied: {error}")
-}
-
-impl Workload<'_> {
-    /// Runs the command, on a file system that is journaled unless the `fault` is a power loss
-    /// under POSIX. Calls `visit` at each moment.
-    pub fn run(
-        &self,
-        tracer: &Tracer,
-        fault: Fault,
-        visit: &mut dyn FnMut(Moment<'_>) -> Result<(), String>,
-    ) -> Result<Recording, String> {
-        let root = self.scratch.join("command");
-        scratch::remove(&root);
-        copy_directory(self.prepared, &root, &[]).map_err(uncopied)?;
-        let disk = Disk::new(&root.join(FOLDER)).and_then(|it| it.with_directory(&root.join(TMP)));
-        let disk = disk.map_err(uncopied)?.with_mapped_pages().with_sector_writeback();
-        let disk = if fault == Fault::PosixPowerLoss { disk } else { disk.with_journaled_names() };
-        let check_size = || match Size::of(&root, &[]).excess() {
-            Some(excess) => Err(format!("the command stores {excess}: let it do less")),
-            None => Ok(()),
-        };
-        let (mut recording, mut early_promises) = (Recording::default(), 0);
-        let Recording { calls, promises, has_split_promise, leaves_process, .. } = &mut recording;
-        let machine = Machine::new((self.test, self.supervisor_failure), tracer, &root)?;
-        let namespace = &machine.namespace;
-        let ending = machine.run((Role::Command, &[]), Some(&disk), &mut |output| {
-            promises.extend(output.stdout.iter().cloned());
-            if promises.len() > PROMISES_LIMIT {
-                return Err(format!("the command prints more than {PROMISES_LIMIT} promises"));
-            }
-            *leaves_process = output.has_other_processes;
-            let Some(call) = &output.point else { return Ok(()) };
-            *has_split_promise |= output.has_unfinished_line && !self.test.has_closures;
-            if calls.len() == POINTS_LIMIT {
-                return Err(format!(
-                    "the command has more than {POINTS_LIMIT} points: let it do less"
-                ));
-            } else if calls.len().is_power_of_two() || calls.len().is_multiple_of(MEASURED_EVERY) {
-                check_size()?;
-            }
-            visit(Moment {
-                index: calls.len(),
-                call: Some(call),
-                promises,
-                disk: &disk,
-                namespace,
-            })?;
-            calls.push(call.clone());
-            early_promises = promises.len();
-            Ok(())
-        })?;
-        if !ending.is_success() {
-            return Err(format!("without any fault, the command {}", ending.explanation()));
+impl StateId {
+    /// How harsh the faults of the state are: their cause, and then the kind of each.
+    pub fn harshness(self) -> (Cause, Fault, Fault) {
+        let last = self.position.fault;
+        match self.series {
+            Series::Plain if last == Fault::Crash => (Cause::Crash, last, last),
+            Series::Plain => (Cause::PowerLoss, last, last),
+            Series::DiskError(_) => (Cause::DiskError, last, last),
+            Series::Recovery(first) => (Cause::RecoveryCrash, last, first.fault),
+            Series::Posix => (Cause::PosixPowerLoss, last, last),
         }
-        check_size()?;
-        visit(Moment { index: calls.len(), call: None, promises, disk: &disk, namespace })?;
-        // A closure's promises are never buffered.
-        recording.has_buffered_promises =
-            promises.len() > 1 && early_promises == 0 && !self.test.has_closures;
-        // What is beside the folder is in memory, such as `/dev/shm`.
-        let is_in_memory =
-            |it: &Uncovered| matches!(it, Uncovered::OutsideFolder(path) if path.starts_with(".."));
-        recording.uncovered = disk.uncovered().into_iter().filter(|it| !is_in_memory(it)).collect();
-        recording.has_overflowed = disk.has_overflowed();
-        recording.mapped = disk.mapped_files();
-        Ok(recording)
+    }
+}
+
+/// A state that has not been written yet.
+pub struct Candidate<'a> {
+    pub id: StateId,
+    pub moment: Moment<'a>,
+    pub image: &'a Image,
+    /// The fault that has ended the command, if the state is one of a recovery.
+    first: Option<&'a Outage>,
+}
+
+/// A state that is ready to be checked.
+#[derive(Clone)]
+pub struct State {
+    pub id: StateId,
+    /// The folder with the state's files, as a machine has them.
+    pub root: PathBuf,
+    /// The promises that were made before the fault.
+    pub promises: Vec<String>,
+    pub outage: Outage,
+    pub recovery: Option<Outage>,
+}
+
+impl State {
+    /// The check as a program that can be crashed in this state.
+    pub fn as_recovery(&self) -> Program<'_> {
+        Program::Recovery { state: &self.root, promises: &self.promises }
+    }
+}
+
+/// A function that gets the states of a series.
+type Visit<'a> = &'a mut dyn FnMut(&Candidate<'_>) -> Flow;
+
+/// A function that gets the images of one fault at one moment, and the number of the first.
+type Offer<'a> = &'a mut dyn FnMut(Moment<'_>, Fault, usize, &[Image]) -> Flow;
+
+/// The states of a test whose command has run once.
+pub struct States<'a> {
+    pub workload: &'a Workload<'a>,
+    /// The run without a fault.
+    pub recording: &'a Recording,
+    /// The indices of the moments that are tried.
+    pub moments: BTreeSet<usize>,
+}
+
+impl States<'_> {
+    /// The harshest fault of all series but the one under `posix`.
+    fn usual_fault(&self) -> Fault {
+        self.workload.test.harshest.min(Fault::PowerLoss)
     }
 
-    /// Runs the command again as in `recording`, and calls `visit` with each state that a crash
-    /// or `fault` leaves at one of the `moments`.
-    pub fn visit_states(
+    fn seed_at(&self, moment: &Moment<'_>) -> u64 {
+        digest_of(&(self.workload.test.seed, moment.calls.len() as u64))
+    }
+
+    /// The disk errors of the test. Each write and sync gets `EIO`. A write also gets `ENOSPC` if
+    /// it can be cut short, or is the first at its distinct point.
+    pub fn injections(&self) -> Vec<Injection> {
+        let (calls, mut seen, mut all) = (&self.recording.calls, BTreeSet::new(), Vec::new());
+        for (index, (call, key)) in calls.iter().zip(calls::keys(calls)).enumerate() {
+            let (kind, is_tried) = (call.point.kind, self.moments.contains(&index));
+            if self.workload.test.has_disk_errors && kind.can_fail() && is_tried {
+                all.push(Injection { index, error: DiskError::Eio });
+                if kind != CallKind::Sync && (seen.insert(key) || call.short_length().is_some()) {
+                    all.push(Injection { index, error: DiskError::Enospc });
+                }
+            }
+        }
+        all
+    }
+
+    /// Makes the run of `series`, and calls `visit` with each of its states.
+    pub fn visit(
         &self,
-        (tracer, fault): (&Tracer, Fault),
-        (recording, moments): (&Recording, &BTreeSet<usize>),
-        visit: &mut dyn FnMut(StateId, &Image, &Moment<'_>) -> Result<(), String>,
+        tracer: &Tracer,
+        series: Series,
+        visit: Visit<'_>,
+    ) -> Result<Recording, String> {
+        let first = match series {
+            Series::Recovery(position) => {
+                Some(self.find(tracer, StateId { series: Series::Plain, position })?)
+            }
+            _ => None,
+        };
+        let offer: Offer<'_> = &mut |moment, fault, first_number, images| {
+            for (number, image) in (first_number..).zip(images) {
+                let position = Position { fault, moment: moment.calls.len(), image: number };
+                let (id, first) =
+                    (StateId { series, position }, first.as_ref().map(|it| &it.outage));
+                if visit(&Candidate { id, moment, image, first })?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+            }
+            GO_ON
+        };
+        let fault =
+            if series == Series::Posix { Fault::PosixPowerLoss } else { self.usual_fault() };
+        if let Series::DiskError(injection) = series {
+            self.after_error(tracer, injection, offer)
+        } else if let Some(state) = &first {
+            let run = (state.as_recovery(), fault);
+            let whole = self.workload.run(tracer, run, &mut |_| GO_ON)?;
+            let moments = whole.moments(RECOVERY_POINTS_MAX, self.workload.test.seed);
+            let recording = self.at_moments(tracer, run, (None, &moments), offer);
+            scratch::remove(&state.root);
+            recording
+        } else {
+            let tried = (Some(self.recording), &self.moments);
+            self.at_moments(tracer, (Program::Command(None), fault), tried, offer)
+        }
+    }
+
+    /// Offers what a crash or `fault` leaves at each of the `moments` of a run. Fails if the run
+    /// differs from the `expected` one.
+    fn at_moments(
+        &self,
+        tracer: &Tracer,
+        (program, fault): (Program<'_>, Fault),
+        (expected, moments): (Option<&Recording>, &BTreeSet<usize>),
+        offer: Offer<'_>,
     ) -> Result<Recording, String> {
         let mut latest = (0, 0);
-        let visit_moment = &mut |moment: Moment<'_>| {
-            let now = (moment.disk.operations(), moment.promises.len());
+        self.workload.run(tracer, (program, fault), &mut |moment| {
+            let (index, disk) = (moment.calls.len(), moment.disk);
+            let now = (disk.operations(), moment.promises.len());
             let (earlier_operations, earlier_promises) = std::mem::replace(&mut latest, now);
-            if moment.call != recording.calls.get(moment.index) {
+            let expected = expected.map(|it| it.calls.get(index).map(|call| &call.point));
+            if expected.is_some_and(|point| point != moment.call.map(|call| &call.point)) {
                 return Err(format!(
                     "two runs of the command differ at point {}. The usual cause is a file outside \
                      the folder, which the first run has changed",
-                    moment.index + 1
+                    index + 1
                 ));
-            } else if !moments.contains(&moment.index) {
-                return Ok(());
+            } else if !moments.contains(&index) {
+                return GO_ON;
             }
-            let id = |fault, image| StateId { fault, moment: moment.index, image };
-            visit(id(Fault::Crash, 0), &moment.crash_image(), &moment)?;
-            if now.0 > earlier_operations {
+            let mut flow = offer(moment, Fault::Crash, 0, &[disk.crash_image()])?;
+            if flow.is_continue() && now.0 > earlier_operations {
                 // A kill within the last call precedes the promises after that call.
                 let within = Moment { promises: &moment.promises[..earlier_promises], ..moment };
-                for (number, image) in (1..).zip(moment.disk.images_of_cut_write()) {
-                    visit(id(Fault::Crash, number), &image, &within)?;
-                }
+                flow = offer(within, Fault::Crash, 1, &disk.images_of_cut_write())?;
             }
-            latest.0 = moment.disk.operations();
-            let seed = digest_of(&(self.test.seed, moment.index as u64));
-            let images = (fault != Fault::Crash).then(|| moment.disk.images_to_try(seed));
-            let mut images = images.iter().flatten().enumerate();
-            images.try_for_each(|(number, image)| visit(id(fault, number), image, &moment))
+            latest.0 = disk.operations();
+            if flow.is_continue() && fault != Fault::Crash {
+                flow = offer(moment, fault, 0, &disk.images_to_try(self.seed_at(&moment)))?;
+            }
+            Ok(flow)
+        })
+    }
+
+    /// Offers states of a run with a disk error: while the error is handled, after the next
+    /// promises, and at the end.
+    fn after_error(
+        &self,
+        tracer: &Tracer,
+        injection: Injection,
+        offer: Offer<'_>,
+    ) -> Result<Recording, String> {
+        let (fault, mut promises) = (self.usual_fault(), 0);
+        let (mut points_after, mut promises_after) = (0, 0);
+        self.workload.run(tracer, (Program::Command(Some(injection)), fault), &mut |moment| {
+            let earlier_promises = std::mem::replace(&mut promises, moment.promises.len());
+            if moment.calls.len() <= injection.index {
+                return GO_ON;
+            }
+            let has_promised = promises > earlier_promises;
+            points_after += 1;
+            promises_after += usize::from(has_promised);
+            let is_decisive =
+                moment.call.is_none() || has_promised && promises_after <= PROMISES_AFTER_ERROR;
+            if !is_decisive && points_after > POINTS_AFTER_ERROR {
+                return GO_ON;
+            }
+            let flow = offer(moment, Fault::Crash, 0, &[moment.disk.crash_image()])?;
+            if flow.is_break() || !is_decisive || fault == Fault::Crash {
+                return Ok(flow);
+            }
+            offer(moment, fault, 0, &moment.disk.few_images(self.seed_at(&moment)))
+        })
+    }
+
+    /// Writes the files of a state to a new folder.
+    pub fn write(&self, candidate: &Candidate<'_>) -> Result<State, String> {
+        let (Candidate { id, moment, image, first }, root) = (candidate, self.workload.new_root());
+        moment.write(image, &root)?;
+        let last = Outage::new(id.position.fault, moment, image);
+        let (outage, recovery) = match first {
+            Some(first) => (Outage::clone(first), Some(last)),
+            None => (last, None),
         };
-        self.run(tracer, fault, visit_moment)
-    }
-}
-
-impl Moment<'_> {
-    pub fn crash_image(&self) -> Image {
-        self.disk.crash_image()
+        Ok(State { id: *id, root, promises: moment.promises.to_vec(), outage, recovery })
     }
 
-    /// Creates the folder `root` with the files of a machine that has this `image`.
-    pub fn write(&self, image: &Image, root: &Path) -> Result<(), String> {
-        fs::create_dir(root)
-            .and_then(|()| self.namespace.write_image(self.disk, image, root))
-            .map_err(uncopied)
-    }
-}
-
-impl Recording {
-    /// Why a search without a failure is no pass, if the command keeps some of its promises or
-    /// writes from being tested.
-    pub fn missing_evidence(&self) -> Option<&'static str> {
-        if self.has_buffered_promises {
-            Some(
-                "all promises follow the last point, as if they were buffered: flush each line, or \
-                 print only one",
-            )
-        } else if self.has_split_promise {
-            Some("a promise is not ended at a point: print each one as a whole line")
-        } else if self.leaves_process {
-            Some("the command leaves a process behind: wait for it, or end it")
-        } else {
-            None
-        }
-    }
-
-    /// The clause that says which faults a pass does not cover, if the command maps a file.
-    pub fn caveat(&self) -> Option<String> {
-        let name = self.mapped.first()?;
-        Some(format!("no crash is tried between two stores to a shared mapping, as of {name}"))
-    }
-
-    /// The indices of all moments, or of a sample if there are more than `most` points. A sample
-    /// has the end and the first visits to each distinct point, and fills up at random.
-    pub fn moments(&self, most: usize, seed: u64) -> BTreeSet<usize> {
-        let (mut context, mut random) = (Context::default(), Random::new(seed, "sample"));
-        let mut visits = BTreeMap::<_, u64>::new();
-        let mut ranked = BTreeSet::new();
-        for (index, call) in self.calls.iter().enumerate() {
-            let earlier = visits.entry(context.point_of(Stage::Running, call).key()).or_default();
-            ranked.insert((random.below(*earlier + 1).max((*earlier).min(1)), index));
-            *earlier += 1;
-        }
-        ranked.into_iter().take(most).map(|(_, index)| index).chain([self.calls.len()]).collect()
+    /// Repeats the run of the state `id`, and writes that state.
+    pub fn find(&self, tracer: &Tracer, id: StateId) -> Result<State, String> {
+        let mut found = None;
+        self.visit(tracer, id.series, &mut |candidate| {
+            if candidate.id != id {
+                return GO_ON;
+            }
+            found = Some(self.write(candidate)?);
+            Ok(ControlFlow::Break(()))
+        })?;
+        let differs = "two runs differ. The usual cause is a file outside the folder, which the \
+                       first run has changed";
+        found.ok_or_else(|| differs.to_owned())
     }
 }

@@ -61,20 +61,25 @@ impl Effect {
 pub struct Hit {
     pub effect: Effect,
     pub point: CrashPoint,
+    /// The bytes that the write at the point has still stored, if a full disk has cut it short.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub short_write: Option<u64>,
 }
 
 impl Hit {
     /// The fault in words, such as `s1 crashes before write binlog.4, after remove binlog.2`.
     pub fn sentence(&self, node: &str) -> String {
         let point = &self.point;
+        let short = |length| format!("a short write of {} and then ", counted(length, "byte"));
+        let short = self.short_write.map(short).unwrap_or_default();
         match self.effect {
             Effect::Crash => format!("{node} crashes before {point}"),
             Effect::PowerLoss => format!("{node} loses power before {point}"),
             Effect::DiskError { error, is_lasting: false } => {
-                format!("{node} gets {error} once, at {point}")
+                format!("{node} gets {short}{error} once, at {point}")
             }
             Effect::DiskError { error, .. } => {
-                format!("{node} gets {error} from now on, at {point}")
+                format!("{node} gets {short}{error} from now on, at {point}")
             }
         }
     }

@@ -131,7 +131,8 @@ impl<'a, T: Show> Failures<'a, T> {
             self.groups[known].seeds.push(seed);
             return Ok(None);
         }
-        let fault = last.map(|AimedFault { effect, point, .. }| Hit { effect, point });
+        let fault =
+            last.map(|AimedFault { effect, point, .. }| Hit { effect, point, short_write: None });
         self.groups.push(Group { property, fault, seeds: vec![seed], report });
         Ok(self.groups.last_mut())
     }

@@ -1,6 +1,7 @@
 //! Runs a command to its exit, on a machine that reaches no other.
 
 use std::io;
+use std::ops::ControlFlow;
 
 use seedbed_supervisor::local::{Denied, LocalProcess};
 use seedbed_supervisor::network::Interface;
@@ -12,6 +13,12 @@ use super::time::{NANOSECONDS, SECOND};
 
 /// The bytes of a command's output that are kept.
 const LOG_MAX: usize = 100_000;
+
+/// Whether a command goes on after a step, or else why the test can't.
+pub type Flow = Result<ControlFlow<()>, String>;
+
+/// The command goes on.
+pub const GO_ON: Flow = Ok(ControlFlow::Continue(()));
 
 /// For how long a command may run.
 #[derive(Clone, Copy)]
@@ -62,21 +69,22 @@ impl Ending {
     }
 }
 
-/// Steps `process` until it ends. `observe` gets the output of each step, and may take its lines.
+/// Steps `process` until it ends. `observe` gets the output of each step, and may take its lines,
+/// or give the command up.
 ///
 /// # Errors
 /// The error of `observe`, or an interrupt.
 pub fn run_to_exit(
     (process, interface): (&mut LocalProcess, &Interface),
     patience: Patience,
-    observe: &mut dyn FnMut(&mut Output) -> Result<(), String>,
+    observe: &mut dyn FnMut(&mut Output) -> Flow,
 ) -> Result<Ending, String> {
     let (mut now, mut steps, mut log) = (0, 0, String::new());
     while !interrupted() {
         interface.advance_to(now);
         let mut output = process.step(now);
         interface.take_sent();
-        observe(&mut output)?;
+        let goes_on = observe(&mut output)?.is_continue() && output.failure.is_none();
         log.extend(output.stdout.iter().flat_map(|line| [line, "\n"]).chain([&*output.stderr]));
         if log.len() > 2 * LOG_MAX {
             log.drain(..log.floor_char_boundary(log.len() - LOG_MAX));
@@ -85,7 +93,7 @@ pub fn run_to_exit(
         let next = output.wake.into_iter().chain(interface.next_timer()).min();
         let is_in_time = |time: &u64| *time < patience.seconds * SECOND * NANOSECONDS;
         match next.filter(is_in_time) {
-            Some(next) if output.failure.is_none() && steps < patience.steps => now = now.max(next),
+            Some(next) if goes_on && steps < patience.steps => now = now.max(next),
             _ => {
                 let denied = output.denials.into_iter().map(|denial| denial.what).collect();
                 return Ok(Ending { failure: output.failure, log, denied, patience });

@@ -1,6 +1,6 @@
 //! Crash points: how the points of a program are named, told apart, counted and spared.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
 use seedbed_supervisor::point::{CallKind, Point};
@@ -136,6 +136,9 @@ pub struct Reached {
     pub missed: BTreeSet<CrashPoint>,
     /// The points that the test spares.
     pub spared: BTreeSet<CrashPoint>,
+    /// The items of `spared-points`, each with whether it has matched a point.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub patterns: BTreeMap<String, bool>,
 }
 
 /// The points of one run. A trace's file does not store them, so they never make two runs differ.
@@ -159,12 +162,21 @@ impl Reached {
         self.hit.extend(more.hit);
         self.spared.extend(more.spared);
         self.missed.extend(more.missed);
+        for (text, has_match) in more.patterns {
+            *self.patterns.entry(text).or_default() |= has_match;
+        }
         self.missed.retain(|point| !self.hit.contains(point));
         for points in [&mut self.hit, &mut self.missed, &mut self.spared] {
             while points.len() > COUNTED_MAX {
                 points.pop_last();
             }
         }
+    }
+
+    /// A note for each item of `spared-points` that has spared nothing.
+    pub fn notes(&self) -> impl Iterator<Item = String> {
+        let unmatched = self.patterns.iter().filter(|(_, has_match)| !**has_match);
+        unmatched.map(|(text, _)| format!("the spared point `{text}` matches no point of any run"))
     }
 
     /// The line of a pass on its points, if it has reached any.
@@ -227,6 +239,8 @@ impl CallPattern {
 /// The points that one item of `spared-points` names. A part that is `None` matches any point.
 #[derive(Clone, Default)]
 pub struct Pattern {
+    /// The item as the user has written it.
+    pub text: String,
     stage: Option<Stage>,
     call: Option<CallPattern>,
     after: Option<CallPattern>,
@@ -236,7 +250,8 @@ impl Pattern {
     /// Parses `first-boot`, `recovery`, `all`, or a point as a listing has it. Any number in a path
     /// stands for all numbers, and the end of a point may be left out.
     fn parse(text: &str) -> Result<Pattern, String> {
-        let of_stage = |stage| Ok(Pattern { stage, ..Pattern::default() });
+        let any = Pattern { text: text.to_owned(), ..Pattern::default() };
+        let of_stage = |stage| Ok(Pattern { stage, ..any.clone() });
         let text = match text.trim() {
             "all" => return of_stage(None),
             "first-boot" | "first boot" | "first_boot" => return of_stage(Some(Stage::FirstBoot)),
@@ -255,7 +270,7 @@ impl Pattern {
         let call =
             Some(call.trim_end_matches([' ', ','])).filter(|it| !it.is_empty() || after.is_none());
         let [call, after] = [call, after].map(|part| part.map(CallPattern::parse).transpose());
-        Ok(Pattern { stage, call: call?, after: after? })
+        Ok(Pattern { stage, call: call?, after: after?, ..any })
     }
 
     /// Parses all items of `spared-points`.

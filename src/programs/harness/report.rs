@@ -44,6 +44,8 @@ pub fn notes_on<T: Show>(summary: &Summary<T>) -> Vec<String> {
         notes.extend_from_slice(difference);
     }
     notes.extend(summary.totals.note_on_outside_writes());
+    notes.extend(summary.totals.points.notes());
+    notes.extend(summary.totals.note_on_stale_disks().filter(|_| summary.settings.loses_writes()));
     notes.extend(T::notes(summary));
     notes
 }

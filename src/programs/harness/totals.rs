@@ -67,6 +67,10 @@ pub struct Totals<S> {
     pub points: Reached,
     /// The ways in which nodes have written that no power loss can undo.
     pub uncovered: BTreeSet<Uncovered>,
+    /// The number of runs whose disks write sectors back in any order. Those of an older shard
+    /// don't.
+    #[serde(default)]
+    pub runs_with_writeback: u64,
     /// The first paths outside the nodes' folders that runs have written. There is one more than
     /// `OUTSIDE_WRITES_MAX` if there are further ones.
     #[serde(default)]
@@ -85,7 +89,8 @@ pub struct Totals<S> {
 impl<S: Statistics> Totals<S> {
     /// The totals of one run, with nothing counted yet but its verdict.
     pub fn of_verdict(seed: u64, verdict: &Verdict) -> Totals<S> {
-        let mut totals = Totals { seeds: seed..seed + 1, ..Totals::default() };
+        let mut totals =
+            Totals { seeds: seed..seed + 1, runs_with_writeback: 1, ..Totals::default() };
         match verdict {
             Verdict::Holds => totals.evaluated = 1,
             Verdict::Violated(_) => (totals.evaluated, totals.ending) = (1, Some(verdict.clone())),
@@ -147,6 +152,7 @@ impl<S: Statistics> Totals<S> {
         }
         next.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
         self.points.add(next.points);
+        add(&mut self.runs_with_writeback, next.runs_with_writeback);
         add(&mut self.evaluated, next.evaluated);
         add(&mut self.microseconds, next.microseconds);
         self.digest = self.digest.wrapping_add(next.digest);
@@ -168,6 +174,13 @@ impl<S: Statistics> Totals<S> {
         (!paths.is_empty()).then(|| {
             format!("all nodes and runs share what is written outside the nodes' folders: {paths}")
         })
+    }
+
+    /// The note on shards that have run with an older model of the disk, if some have.
+    pub fn note_on_stale_disks(&self) -> Option<String> {
+        let stale = self.runs().saturating_sub(self.runs_with_writeback);
+        let runs = counted(stale, "run");
+        (stale > 0).then(|| format!("{runs} had an older disk, which loses less: run those again"))
     }
 
     pub fn runs(&self) -> u64 {

@@ -135,8 +135,11 @@ impl<'a> Host<'a> {
         let disk = &mut self.slots[node].disk;
         if self.has_disks && disk.is_none() {
             let new = Disk::new(&folder)?;
-            let has_pages = self.test.revision >= Revision::OutsideWrites;
-            *disk = Some(if has_pages { new.with_mapped_pages() } else { new });
+            *disk = Some(match self.test.revision {
+                Revision::Writeback => new.with_mapped_pages().with_sector_writeback(),
+                Revision::OutsideWrites => new.with_mapped_pages(),
+                _ => new,
+            });
         }
         let outside = Some(self.outside.clone());
         let devices = Devices { disk: disk.clone(), outside, observer, ..Devices::default() };

@@ -21,10 +21,12 @@ pub enum Revision {
     /// The supervisor has [`Rules::V4`], and notes what nodes write outside their folders. A power
     /// loss also undoes writes through mappings.
     OutsideWrites,
+    /// A disk writes sectors back in any order, and cuts a write short when it fills up.
+    Writeback,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::OutsideWrites;
+    pub const LATEST: Revision = Revision::Writeback;
 
     /// The supervisor's rules in this revision.
     pub fn supervisor(self) -> Rules {
@@ -32,7 +34,7 @@ impl Revision {
             Revision::First | Revision::Probes | Revision::SelfSendLimit => Rules::V1,
             Revision::Preemptions => Rules::V2,
             Revision::SignalFiles => Rules::V3,
-            Revision::OutsideWrites => Rules::V4,
+            Revision::OutsideWrites | Revision::Writeback => Rules::V4,
         }
     }
 }

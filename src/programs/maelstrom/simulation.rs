@@ -216,7 +216,8 @@ impl Test {
             nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
             clients: plan.client_nodes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
-            aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings)),
+            aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings))
+                .with_short_writes(self.revision >= Revision::Writeback),
             unhit: Vec::new(),
             undecided: None,
             phase: Phase::Setup,

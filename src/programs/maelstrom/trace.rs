@@ -22,8 +22,9 @@ use crate::harness::verdict::{Outcome, Verdict};
 /// The contents of a trace's file. The plan `P` and the run `R` are borrowed to be written.
 ///
 /// Version 2 adds the boot times and names of nodes, and probes. Version 3 adds how threads
-/// interleave, and version 4 the supervisor's revision. A version does not give the rules of the
-/// run: a shrunk trace has the latest version, and the rules of its original.
+/// interleave, version 4 the supervisor's revision, and version 5 the model of the disk. A version
+/// does not give the rules of the run: a shrunk trace has the latest version, and the rules of its
+/// original.
 #[derive(Serialize, Deserialize)]
 pub struct File<P, R> {
     /// The version of the file's format.
@@ -39,6 +40,9 @@ pub struct File<P, R> {
     mode: Mode,
     /// The number of the supervisor's [`Rules`]. Before version 4, it follows from the plan.
     supervisor_revision: Option<u8>,
+    /// Whether the disks are those of [`Revision::Writeback`].
+    #[serde(default)]
+    has_writeback: bool,
     /// Where the run comes from, for a heading: its seed, and whether it was shrunk.
     from: String,
     verdict: Verdict,
@@ -66,7 +70,8 @@ impl File<Plan, Run> {
             RulesMarker::Current if self.plan.interleaving.is_none() => Revision::SelfSendLimit,
             RulesMarker::Current if self.supervisor_revision < Some(3) => Revision::Preemptions,
             RulesMarker::Current if self.supervisor_revision < Some(4) => Revision::SignalFiles,
-            RulesMarker::Current => Revision::OutsideWrites,
+            RulesMarker::Current if !self.has_writeback => Revision::OutsideWrites,
+            RulesMarker::Current => Revision::Writeback,
         };
         match self.supervisor_revision.filter(|it| *it != number_of(revision.supervisor())) {
             Some(other) => Err(format!("the trace is damaged: it can't be of revision {other}")),
@@ -76,7 +81,7 @@ impl File<Plan, Run> {
 }
 
 impl Store for Test {
-    const FORMAT: Format = Format { key: "program_trace_version", version: 4 };
+    const FORMAT: Format = Format { key: "program_trace_version", version: 5 };
 
     type File = File<Plan, Run>;
     /// The digest of the program.
@@ -91,6 +96,7 @@ impl Store for Test {
             cpu_max: self.limits.stored_cpu_max(),
             mode: self.mode,
             supervisor_revision: Some(number_of(self.revision.supervisor())),
+            has_writeback: self.revision >= Revision::Writeback,
             from: trace.from.clone(),
             verdict: trace.verdict.clone(),
             settings: self.settings.clone(),

@@ -15,8 +15,10 @@ pub enum Revision {
     /// A cluster must serve the final calls of any object. Each machine has private files, its own
     /// boot and jitter, and the network cuts segments.
     Recovery,
+    /// A disk writes sectors back in any order, and cuts a write short when it fills up.
+    Writeback,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::Recovery;
+    pub const LATEST: Revision = Revision::Writeback;
 }

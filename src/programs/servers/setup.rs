@@ -16,7 +16,7 @@ use super::cluster::Cluster;
 use super::host::{self, Commands, Prepared};
 use super::revision::Revision;
 use crate::harness::limits::Limits;
-use crate::harness::one_shot::{Ending, Patience, run_to_exit};
+use crate::harness::one_shot::{Ending, GO_ON, Patience, run_to_exit};
 use crate::harness::scratch;
 
 /// For how long a setup may run.
@@ -100,7 +100,7 @@ impl Setup<'_> {
             Err(error) => return Ending::of_start(error, PATIENCE).map_err(cannot_start),
         };
         process.set_clock_offset(CLOCK_OFFSET);
-        let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |_| Ok(()))
+        let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |_| GO_ON)
             .map_err(|why| format!("is {why}"))?;
         inputs.extend(namespace.inputs());
         Ok(ending)

@@ -57,7 +57,7 @@ impl Show for Test {
         }
         let loses_power = trace.plan.kinds_of_faults().any(|kind| kind == Nemesis::PowerLoss);
         (loses_power && self.cluster.file_system == FileSystem::Posix).then(|| {
-            let advice = "`--set file-system=journaled` tries one that is closer to ext4";
+            let advice = "`--set file-system=journaled` tries one that behaves like ext4";
             format!("the file system keeps only what POSIX promises: {advice}")
         })
     }

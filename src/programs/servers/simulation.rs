@@ -299,7 +299,8 @@ impl<'a> Simulation<'a> {
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
-            aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings)),
+            aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings))
+                .with_short_writes(test.revision >= Revision::Writeback),
             next_aimed_index: plan.faults.len(),
             end_of_boot: None,
             undos: Undos::default(),

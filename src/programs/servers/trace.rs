@@ -60,7 +60,7 @@ pub struct File<T> {
 }
 
 impl Store for Test {
-    const FORMAT: Format = Format { key: "cluster_trace_version", version: 2 };
+    const FORMAT: Format = Format { key: "cluster_trace_version", version: 3 };
 
     type File = File<Trace>;
     type Build = Digests;

@@ -46,8 +46,7 @@ unsynced) echo new > next && mv next config ;;
 folder) echo new > next && mv next config && sync . ;;
 files) echo new > next && sync next && mv next config && sync config ;;
 right) echo new > next && sync next && mv next config && sync . ;;
-esac
-echo '<b>saved'
+esac && echo '<b>saved'
 "#;
 
 const CHECK: &str = r#"
@@ -61,7 +60,7 @@ esac
 "#;
 
 /// A folder whose subfolder `work` has the scripts, and the file `config`.
-fn folder() -> Folder {
+pub fn folder() -> Folder {
     let folder = Folder::new();
     fs::create_dir(folder.path("work")).unwrap();
     for (name, text) in [("save", SAVE), ("check", CHECK), ("config", "old\n")] {
@@ -70,12 +69,12 @@ fn folder() -> Folder {
     folder
 }
 
-fn crash(options: &str, command: &str) -> String {
+pub fn crash(options: &str, command: &str) -> String {
     let check = if options.contains("--check") { "" } else { "--check 'sh check'" };
     format!("crash --folder work {check} {options} -- {command}")
 }
 
-fn report(folder: &Folder, (options, command): (&str, &str), status: i32) -> Value {
+pub fn report(folder: &Folder, (options, command): (&str, &str), status: i32) -> Value {
     let printed = folder.expect(&crash(&format!("--json {options}"), command), status, "");
     serde_json::from_str(&printed).unwrap()
 }
@@ -110,7 +109,7 @@ fn a_failure_is_listed_once_and_saved_with_a_page() {
         "1. only after a power loss, the check exits with status 1",
         "2. only after a power loss",
         "3 rename next to config",
-        "lost:     write next",
+        "lost:     2 write next, 4 bytes at 0",
         "promised: 1 line, up to: <b>saved",
         "check:    the promise is broken",
     ] {
@@ -124,7 +123,7 @@ fn a_failure_is_listed_once_and_saved_with_a_page() {
     assert!(!saved(0, "/config").contains("new"));
     let page = folder.read(found["page"].as_str().unwrap());
     assert!(page.contains("&lt;i&gt;damaged") && !page.contains("<b>saved"), "{page}");
-    folder.expect(&crash("", "sh save in-place"), 1, "fault:    before 2 write config");
+    folder.expect(&crash("", "sh save in-place"), 1, "fault:    a crash before 2 write config");
     folder.expect(&crash("", "sh save files"), 1, "1. only under `posix`, after a power loss");
 }
 
@@ -149,12 +148,12 @@ fn a_test_without_evidence_does_not_pass() {
     for (options, command, status, text) in [
         ("", "sh -c 'sh save right > /dev/null'", 3, "the command prints no promise"),
         ("--check true", "echo saved", 3, "writes no file in its folder"),
-        ("--check true", "sh -c 'echo a > /tmp/a; echo saved'", 3, "writes no file in its folder"),
+        ("--check true", "sh -c 'echo a > /tmp/a; echo saved'", 3, "the check can't fail"),
         ("--check true", right, 3, "the check can't fail"),
         ("--setup 'chmod +x config' --check 'test -x config'", "sh save in-place", 3, "can't fail"),
         ("--check 'grep -q -e old -e new config'", right, 0, "but the check also passes if all"),
-        ("", "sh -c 'sh save right; echo again'", 3, "as if they were buffered"),
-        ("", "sh -c 'echo new > n; sync n; printf saved; mv n config; sync .'", 3, "whole line"),
+        ("", "sh -c 'sh save right && echo again'", 3, "as if they were buffered"),
+        ("", "sh -ec 'echo new > n; sync n; printf saved; mv n config; sync .'", 3, "whole line"),
         ("", "sh -c 'sh save right; (sleep 1; : > config) &'", 3, "leaves a process behind"),
         ("", "sh -c 'sh save right & wait'", 0, "no failure"),
     ] {
@@ -177,7 +176,7 @@ fn files_keep_their_times_from_the_setup_to_the_check() {
                  { test $(date -r old +%Y) = 2020 && ! read p || cmp source old; }";
     let options = "--setup 'echo 1 > source; echo 0 > old; touch -d 2020-06-01 old'";
     let options = format!("{options} --check '{check}'");
-    let replace = "sh -c 'cp source next; sync next; mv next old; sync .; echo made'";
+    let replace = "sh -ec 'cp source next; sync next; mv next old; sync .; echo made'";
     folder.expect(&crash(&options, replace), 0, "no failure");
     let touching = replace.replace("mv", "touch old; mv");
     folder.expect(&crash(&options, &touching), 1, "1. after a crash");
@@ -234,7 +233,7 @@ fn only_a_sync_of_the_folders_file_system_counts() {
     let folder = folder();
     for (path, status) in [(".", 0), ("/tmp", 0), ("/", 0), ("/dev/shm", 1), ("/proc", 1)] {
         let script = format!("echo new > n; sync -f {path}; mv n config; sync -f {path}; echo a");
-        folder.expect(&crash("", &format!("sh -c '{script}'")), status, "");
+        folder.expect(&crash("", &format!("sh -ec '{script}'")), status, "");
     }
 }
 
@@ -289,14 +288,14 @@ fn a_kill_cuts_a_long_write_before_its_promise() {
     let command = "sh -c 'dd if=/dev/zero of=log bs=9000 count=1 status=none; echo saved'";
     for (excuse, status) in [("[ ! -s log ]", 1), ("! read -r promise", 0)] {
         let options = format!("--no-power-loss --check '{excuse} || [ $(wc -c < log) = 9000 ]'");
-        let text = if status == 1 { "fault:    during call 2" } else { "no failure" };
+        let text = if status == 1 { "fault:    a crash during call 2" } else { "no failure" };
         folder().expect(&crash(&options, command), status, text);
     }
 }
 
 fn a_limit_of_the_disk_makes_a_pass_incomplete() {
     let large = "dd if=/dev/zero of=large bs=65M count=1 status=none; rm large";
-    let command = format!("sh -c 'echo new > next; sync next; mv next config; {large}; echo a'");
+    let command = format!("sh -ec 'echo new > next; sync next; mv next config; {large}; echo a'");
     folder().expect(&crash("", &command), 3, "64 MiB");
 }
 

@@ -17,6 +17,9 @@ mod clusters;
 mod common;
 mod crash;
 mod crash_bugs;
+mod crash_errors;
+mod crash_evidence;
+mod crash_reports;
 mod durable_node;
 mod faults;
 mod findings;
@@ -80,6 +83,9 @@ fn main() -> ExitCode {
         clusters::all,
         crash::all,
         crash_bugs::all,
+        crash_errors::all,
+        crash_evidence::all,
+        crash_reports::all,
         faults::all,
         findings::all,
         harness::all,

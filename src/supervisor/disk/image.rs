@@ -5,6 +5,7 @@ use std::fmt::{self, Display};
 
 use super::outcome::CrashOutcome;
 use super::report::Origin;
+use crate::identity::Identity;
 
 /// An operation that an image lacks, as a whole or in part.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,4 +33,7 @@ pub struct Image {
     /// The crash outcome of each operation that is not kept, by its serial number.
     #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
     pub(super) outcomes: BTreeMap<u64, CrashOutcome>,
+    /// The file and the offset of each page that the image lacks because its sync has failed.
+    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+    pub(super) evicted: Vec<(Identity, u64)>,
 }

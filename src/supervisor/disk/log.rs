@@ -215,13 +215,13 @@ impl Log {
     }
 
     /// Ends a sync of one file that fails, and that began before the serial number `end`. Its edits
-    /// leave the log, but only `seed` decides which of their pages have reached the disk. Returns
-    /// the other pages.
+    /// leave the log, but only `seed` decides which of their pages have reached the disk, and none
+    /// has without a seed. Returns the other pages.
     pub fn fail_sync(
         &mut self,
         scope: Scope,
         end: Serial,
-        seed: u64,
+        seed: Option<u64>,
     ) -> io::Result<Option<LostPages>> {
         let Some(EditedFile { inode, edits }) = scope.file().and_then(|it| self.files.get(&it))
         else {
@@ -235,14 +235,22 @@ impl Log {
             edits.iter().partition(|entry| !entry.is_durable && scope.covers(entry, end));
         // Such a page is dirty again, or another sync has written it.
         let spared = BTreeSet::from_iter(others.into_iter().flat_map(starts));
+        let write = |it: &&Entry<Undo>| Some((it.origin.clone(), it.operation.as_write()?.bytes));
+        let writes = covered.iter().filter_map(write).collect();
         let dirty = &BTreeSet::from_iter(covered.into_iter().flat_map(starts)) - &spared;
-        let is_lost = outcome::lost_in_failed_sync(seed, dirty.len());
-        let mut lost = LostPages { inode: Rc::clone(inode), on_disk: BTreeMap::new() };
+        let is_lost = match seed {
+            Some(seed) => outcome::lost_in_failed_sync(seed, dirty.len()),
+            None => vec![true; dirty.len()],
+        };
+        let mut lost = LostPages { inode: Rc::clone(inode), on_disk: BTreeMap::new(), writes };
         for (start, _) in dirty.into_iter().zip(is_lost).filter(|(_, is_lost)| *is_lost) {
             let cached = pages::read(inode, start..start + PAGE, PAGE)?.remove(&start);
             let mut page = cached.unwrap_or_else(|| vec![0; PAGE as usize]);
             edits.iter().rev().for_each(|entry| entry.operation.undo_in(&mut page, start));
             lost.on_disk.insert(start, page);
+        }
+        if self.journals_lengths() {
+            self.commit_for(lost.inode.identity, Scope::Data(lost.inode.identity), end);
         }
         self.sync_edits(lost.inode.identity, end, |entry| scope.covers(entry, end));
         Ok(Some(lost))

@@ -49,7 +49,9 @@ use unsupported::Recorder;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unsupported::{copy_directory, digest_of_directory, set_modified};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub(crate) use {contents::Edit, inode::Identity, inode::path_of, log::Scope, recorder::Recorder};
+pub(crate) use {
+    contents::Edit, inode::Identity, inode::path_of, log::Scope, outcome::PAGE, recorder::Recorder,
+};
 
 /// A node's simulated disk: a directory, and a log of its unsynced operations. Clones share both.
 ///
@@ -92,6 +94,12 @@ impl Disk {
         self
     }
 
+    /// Makes a failed sync lose all its pages. Otherwise the program's seed decides about each.
+    pub fn with_total_sync_failures(self) -> Disk {
+        self.recorder().has_total_sync_failures = true;
+        self
+    }
+
     /// Puts a further directory on the disk. It must be on the file system of the first one.
     pub fn with_directory(self, directory: &Path) -> io::Result<Disk> {
         self.recorder().add_directory(directory.canonicalize()?);
@@ -126,6 +134,12 @@ impl Disk {
     /// Without [`with_sector_writeback`](Disk::with_sector_writeback).
     pub fn images_to_try(&self, seed: u64) -> Vec<Image> {
         self.recorder().images_to_try(seed)
+    }
+
+    /// A few images of a power loss: one that loses all, a random one, and those that lack only
+    /// what failed syncs have lost, or a part of that.
+    pub fn few_images(&self, seed: u64) -> Vec<Image> {
+        self.recorder().few_images(seed)
     }
 
     /// The images of a kill within the last operation, if that is a write of several pages.

@@ -8,7 +8,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 pub(super) const SECTOR: u64 = 512;
 /// The size of a page, in bytes.
-pub(super) const PAGE: u64 = 4096;
+pub(crate) const PAGE: u64 = 4096;
 
 /// The most unsynced operations that a search singles out at one point.
 const SINGLED_OUT_MAX: usize = 4;

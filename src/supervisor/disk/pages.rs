@@ -9,8 +9,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::contents::{Undo, for_each_block};
+use super::image::LostOperation;
 use super::inode::Inode;
 use super::outcome::PAGE;
+use super::report::Origin;
 
 /// The contents of some pages of a file, by their offsets.
 type Pages = BTreeMap<u64, Vec<u8>>;
@@ -91,6 +93,8 @@ pub(super) struct LostPages {
     pub inode: Rc<Inode>,
     /// What the disk has in the place of each lost page.
     pub on_disk: Pages,
+    /// The writes that the last failed sync was to make durable, with their bytes.
+    pub writes: Vec<(Origin, Range<u64>)>,
 }
 
 impl LostPages {
@@ -104,10 +108,26 @@ impl LostPages {
     /// Evicts the lost pages from the cache, so that they read as on the disk, and returns their
     /// number. The length of the file stays.
     pub fn evict(&self) -> io::Result<usize> {
-        let (file, length) = (self.inode.open(true)?, self.inode.metadata()?.len());
-        for (&start, page) in self.on_disk.range(..length) {
-            file.write_all_at(&page[..PAGE.min(length - start) as usize], start)?;
+        self.evict_in(&self.inode, &Vec::from_iter(self.on_disk.keys().copied()))
+    }
+
+    /// Evicts the lost pages at the offsets `starts` in `file`, which may be a copy.
+    pub fn evict_in(&self, file: &Inode, starts: &[u64]) -> io::Result<usize> {
+        let (file, length) = (file.open(true)?, file.metadata()?.len());
+        let starts = starts.iter().filter(|start| **start < length);
+        for start in starts.clone() {
+            file.write_all_at(&self.on_disk[start][..PAGE.min(length - start) as usize], *start)?;
         }
-        Ok(self.on_disk.range(..length).count())
+        Ok(starts.count())
+    }
+
+    /// The writes that are lost with the pages at the offsets `starts`.
+    pub fn writes_to(&self, starts: &[u64]) -> impl Iterator<Item = LostOperation> {
+        self.writes.iter().filter_map(move |(origin, bytes)| {
+            let pages = whole_pages(bytes);
+            let lost = starts.iter().filter(|start| pages.contains(start)).count() as u64;
+            let is_torn = lost * PAGE < pages.end - pages.start;
+            (lost > 0).then(|| LostOperation { origin: origin.clone(), is_torn })
+        })
     }
 }

@@ -20,7 +20,7 @@ use super::log::{BYTES_MAX, Log, Scope, Serial};
 use super::names::{DirectoryOperation, Place};
 use super::pages::{LostPages, MappedFile};
 use super::report::{Origin, Originals, PowerLoss, Revived, Uncovered};
-use crate::point::Point;
+use crate::point::{CallKind, Point};
 
 /// The directories whose contents are on no disk.
 const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -69,6 +69,10 @@ pub(crate) struct Recorder {
     pub may_unprotect: bool,
     /// What makes the next operation.
     origin: Origin,
+    /// The number of points at files so far.
+    points: usize,
+    /// Whether a failed sync loses all its pages.
+    pub has_total_sync_failures: bool,
     /// Whether writes through shared mappings are logged. Otherwise they are reported as uncovered.
     pub watches_mappings: bool,
     /// The files that are watched for writes through a shared mapping.
@@ -112,12 +116,20 @@ impl Recorder {
     }
 
     pub fn uncovered(&self) -> Vec<Uncovered> {
-        self.uncovered.iter().cloned().collect()
+        let mut all = self.uncovered.clone();
+        // The stored runs of a disk without that writeback name no overflow.
+        if self.log.has_overflowed && self.log.writes_back_sectors {
+            all.insert(Uncovered::Overflow);
+        }
+        all.into_iter().collect()
     }
 
     /// Notes the point of the system call that is handled next, if that is at one.
     pub fn note_point(&mut self, point: Option<Arc<Point>>) {
-        self.origin = point.map_or(Origin::Unknown, Origin::Call);
+        let point = point.filter(|point| point.kind != CallKind::Send);
+        self.points += usize::from(point.is_some());
+        let number = self.points;
+        self.origin = point.map_or(Origin::Unknown, |point| Origin::Call { number, point });
     }
 
     pub fn lose_power(&mut self, seed: u64) -> io::Result<(PowerLoss, Revived)> {
@@ -154,6 +166,11 @@ impl Recorder {
                 &to.join(directory.file_name().unwrap_or_default()),
                 &[],
             )?;
+        }
+        for pages in image.evicted.chunk_by(|one, next| one.0 == next.0) {
+            let lost = &self.lost_pages[&pages[0].0];
+            let starts = Vec::from_iter(pages.iter().map(|(_, start)| *start));
+            lost.evict_in(&*copier.copy_of(&lost.inode)?, &starts)?;
         }
         let revived = self.log.rewrite(to, &image.outcomes, Some(&mut copier))?;
         let of_revived =

@@ -48,12 +48,22 @@ impl fmt::Display for PowerLoss {
 }
 
 /// What has made an operation on a disk.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
-    /// The system call at this point.
-    Call(Arc<Point>),
-    /// A write to one page of the file with this path, through a shared mapping.
-    Mapping(Arc<str>),
+    /// The system call at a point.
+    Call {
+        /// The position of the point among those at the disk's files, from 1.
+        number: usize,
+        /// What the call does.
+        point: Arc<Point>,
+    },
+    /// A write to one page through a shared mapping.
+    Mapping {
+        /// The path of the file.
+        path: Arc<str>,
+        /// The offset of the page.
+        offset: u64,
+    },
     /// A system call that was not observed, or that is at no point.
     #[default]
     Unknown,
@@ -62,8 +72,8 @@ pub enum Origin {
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Origin::Call(point) => point.fmt(f),
-            Origin::Mapping(path) => write!(f, "write a mapped page of {path}"),
+            Origin::Call { point, .. } => point.fmt(f),
+            Origin::Mapping { path, .. } => write!(f, "write a mapped page of {path}"),
             Origin::Unknown => f.write_str("change a file that had no name"),
         }
     }
@@ -83,6 +93,8 @@ pub enum Uncovered {
     OutsideFolder(PathBuf),
     /// The supervisor could not look at a file, for example for lack of descriptors.
     Unrecorded,
+    /// A limit of the disk's log has made unsynced operations durable.
+    Overflow,
     /// There are more files with uncovered writes than are listed.
     More,
 }
@@ -109,6 +121,9 @@ impl fmt::Display for Uncovered {
                 write!(f, "writes to {} outside the node's folder", path.display())
             }
             Self::Unrecorded => f.write_str("writes that the supervisor has failed to record"),
+            Self::Overflow => f.write_str(
+                "the oldest unsynced writes beyond 4,096 operations, 64 MiB or 256 files",
+            ),
             Self::More => f.write_str("such writes to further files"),
         }
     }

@@ -9,11 +9,12 @@ use super::report::{Originals, PowerLoss, Revived, Uncovered};
 /// A stand-in for a disk's recorder, which records nothing.
 pub(crate) struct Recorder {
     pub watches_mappings: bool,
+    pub has_total_sync_failures: bool,
 }
 
 impl Recorder {
     pub fn new(_: Option<PathBuf>) -> Self {
-        Self { watches_mappings: false }
+        Self { watches_mappings: false, has_total_sync_failures: false }
     }
 
     pub fn add_directory(&mut self, _: PathBuf) {}
@@ -37,6 +38,10 @@ impl Recorder {
     }
 
     pub fn images_to_try(&mut self, _: u64) -> Vec<Image> {
+        Vec::new()
+    }
+
+    pub fn few_images(&mut self, _: u64) -> Vec<Image> {
         Vec::new()
     }
 

@@ -145,7 +145,8 @@ impl Writeback {
         all
     }
 
-    fn prefix(&self, end: usize) -> Vec<CrashOutcome> {
+    /// Keeps the operations before the index `end`.
+    pub fn prefix(&self, end: usize) -> Vec<CrashOutcome> {
         self.outcomes(&|at| kept_if(at < end), &mut |_, _| end)
     }
 

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
-use seedbed_supervisor::point::{CallKind, Decision, DiskError, Observer, Point};
+use seedbed_supervisor::point::{CallKind, Decision, DiskError, Extent, Observer, Point};
 
 use super::draw::{Choice, Draw, Visit};
 use super::scope::Scope;
 use super::{AimedFault, Aims, Effect, Hit, Source};
-use crate::harness::points::{Context, CrashPoint, Reached, Stage};
+use crate::harness::points::{Context, CrashPoint, Pattern, Reached, Stage};
 use crate::harness::settings::Nemesis;
 use crate::harness::time::{MILLISECOND, Time};
 
@@ -36,6 +36,8 @@ struct Node {
     recovered: Option<Time>,
     /// The error with which the node's writes and syncs fail, and the time until which they do.
     lasting_error: Option<(DiskError, Time)>,
+    /// The write that a full disk has cut short, and the time until which its retry fails.
+    short_write: Option<(Point, Time)>,
     /// The times of the node's visits to each point, by its key.
     visits: BTreeMap<CrashPoint, Vec<Time>>,
 }
@@ -49,6 +51,8 @@ struct State {
     pending: Vec<AimedFault>,
     struck: Vec<AimedFault>,
     strikes: Vec<Strike>,
+    /// Whether a full disk cuts a write short, before it fails the next one.
+    has_short_writes: bool,
     nodes: BTreeMap<usize, Node>,
     /// The kind and the period of each fault that an aimed one must not overlap.
     busy: Vec<(Nemesis, Range<Time>)>,
@@ -59,11 +63,6 @@ struct State {
     /// Whether the simulation allows a fault in the current step.
     is_open: bool,
     reached: Reached,
-}
-
-/// Whether a disk error can hit a call of this kind.
-fn can_fail(kind: CallKind) -> bool {
-    matches!(kind, CallKind::Write | CallKind::Allocate | CallKind::Sync)
 }
 
 impl State {
@@ -86,7 +85,7 @@ impl State {
         // A client may rely on its server until the load begins.
         let is_possible = self.is_open
             && self.origin.is_none_or(|origin| origin <= self.now)
-            && (kind != Nemesis::DiskError || can_fail(call.kind) && self.origin.is_some());
+            && (kind != Nemesis::DiskError || call.kind.can_fail() && self.origin.is_some());
         let others = self.busy.iter().filter(|(of, period)| *of == kind && self.now < period.end);
         let end_of_load = self.origin.map_or(Time::MAX, |origin| origin + self.scope.duration);
         let limit = others.map(|(_, period)| period.start).fold(end_of_load, Time::min);
@@ -154,12 +153,18 @@ impl State {
         }
         self.busy.push((effect.kind(), self.now..end));
         self.reached.hit.insert(key.clone());
-        self.strikes.push(Strike { hit: Hit { effect, point }, others: others.clone(), end });
+        let hit = Hit { effect, point, short_write: None };
+        self.strikes.push(Strike { hit, others: others.clone(), end });
         let length = end - self.now;
         self.struck.push(AimedFault { node, effect, point: key, from, skips, length, others });
     }
 
-    fn decide(&mut self, node: usize, call: &Point) -> Decision {
+    fn decide(
+        &mut self,
+        node: usize,
+        call: &Point,
+        extent: &dyn Fn() -> Option<Extent>,
+    ) -> Decision {
         let stage = self.stage_of(node, call);
         let point = self.nodes.entry(node).or_default().context.point_of(stage, call);
         let key = point.key();
@@ -175,11 +180,21 @@ impl State {
         choice.into_iter().for_each(|choice| self.strike(node, point.clone(), choice));
         let state = self.nodes.entry(node).or_default();
         state.visits.entry(key).or_default().push(self.now);
-        match (effect, state.lasting_error) {
+        let retried = state.short_write.take_if(|(write, _)| write == call);
+        if let Some(Effect::DiskError { error: DiskError::Enospc, .. }) = effect
+            && let Some(strike) = self.strikes.last_mut().filter(|_| self.has_short_writes)
+            && let Some(length) = extent().and_then(|extent| extent.short_length)
+        {
+            strike.hit.short_write = Some(length);
+            state.short_write = Some((call.clone(), strike.end));
+            return Decision::Shorten(length);
+        }
+        match (effect, state.lasting_error.filter(|(_, end)| self.now < *end)) {
             (Some(Effect::Crash | Effect::PowerLoss), _) => Decision::Stop,
             (Some(Effect::DiskError { error, .. }), _) => Decision::Fail(error),
-            (None, Some((error, end))) if self.now < end && can_fail(call.kind) => {
-                Decision::Fail(error)
+            (None, Some((error, _))) if call.kind.can_fail() => Decision::Fail(error),
+            (None, _) if retried.is_some_and(|(_, end)| self.now < end) => {
+                Decision::Fail(DiskError::Enospc)
             }
             (None, _) => Decision::Proceed,
         }
@@ -193,8 +208,11 @@ struct NodeObserver {
 }
 
 impl Observer for NodeObserver {
-    fn decide(&self, point: &Point) -> Decision {
-        self.state.borrow_mut().decide(self.node, point)
+    fn decide(&self, point: &Point, extent: &dyn Fn() -> Option<Extent>) -> Decision {
+        match point.kind {
+            CallKind::SyncFileRange => Decision::Proceed,
+            _ => self.state.borrow_mut().decide(self.node, point, extent),
+        }
     }
 }
 
@@ -214,6 +232,7 @@ impl Aimer {
             pending: aims.faults.clone(),
             struck: Vec::new(),
             strikes: Vec::new(),
+            has_short_writes: false,
             nodes: BTreeMap::new(),
             busy: Vec::new(),
             origin: None,
@@ -221,6 +240,13 @@ impl Aimer {
             is_open: false,
             reached: Reached::default(),
         }))))
+    }
+
+    /// Sets whether a full disk cuts a write short, before it fails the next one.
+    #[must_use]
+    pub fn with_short_writes(self, has_short_writes: bool) -> Aimer {
+        self.update(|state| state.has_short_writes = has_short_writes);
+        self
     }
 
     fn update(&self, change: impl FnOnce(&mut State)) {
@@ -279,16 +305,18 @@ impl Aimer {
         let only_errors = !scope.settings.nemesis.iter().any(|kind| kind.kills());
         let visits = nodes.values().flat_map(|node| &node.visits).filter(|(key, times)| {
             let can_be_hit =
-                !only_errors || can_fail(key.call.kind) && key.stage != Stage::FirstBoot;
+                !only_errors || key.call.kind.can_fail() && key.stage != Stage::FirstBoot;
             times[0] < end
                 && can_be_hit
                 && !reached.hit.contains(key)
                 && !reached.spared.contains(key)
         });
         let missed = BTreeSet::from_iter(visits.map(|(key, _)| key.clone()));
+        let has_match = |pattern: &Pattern| reached.spared.iter().any(|key| pattern.matches(key));
+        let patterns = scope.spared.iter().map(|it| (it.text.clone(), has_match(it))).collect();
         (
             Aims { source: Source::Listed, faults: struck.clone() },
-            Reached { missed, ..reached.clone() },
+            Reached { missed, patterns, ..reached.clone() },
         )
     }
 }

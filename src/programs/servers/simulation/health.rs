@@ -259,7 +259,7 @@ impl Simulation<'_> {
         let is_recent = |call: &&'static str| match self.test.revision {
             // Most servers try IPv6. One that has been ready does without it.
             Revision::First => *call != "socket" || !self.machines[node].has_been_ready,
-            Revision::Recovery => self.recent_denials(node).any(|it| *it == Denied::Call(call)),
+            _ => self.recent_denials(node).any(|it| *it == Denied::Call(call)),
         };
         let Some(call) = self.machines[node].unsupported_call.filter(is_recent) else {
             return Ok(());

@@ -132,6 +132,9 @@ impl Machine {
         if may_lose_writes && test.revision >= Revision::Recovery {
             disk = disk.with_directory(&folder.with_file_name(host::TMP))?.with_mapped_pages();
         }
+        if test.revision >= Revision::Writeback {
+            disk = disk.with_sector_writeback();
+        }
         let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
         let mut assertions = None;
         if test.revision >= Revision::Recovery {

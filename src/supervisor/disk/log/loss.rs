@@ -77,7 +77,7 @@ impl Log {
         let (edits, mut all) = (self.lasting_files().flat_map(|it| &it.edits), BTreeMap::new());
         for entry in edits.filter(|entry| !entry.is_durable) {
             let shape = match entry.origin {
-                Origin::Mapping(_) => Shape::Page,
+                Origin::Mapping { .. } => Shape::Page,
                 _ => entry.operation.as_write().map_or(Shape::Atomic, Shape::Write),
             };
             all.insert(entry.serial, (shape, &entry.origin));
@@ -118,6 +118,11 @@ impl Log {
     /// The image of a crash, which keeps all operations.
     pub fn crash_image(&self) -> Image {
         self.image_with(&Unsynced::default(), Vec::new())
+    }
+
+    /// The image of a power loss that undoes all unsynced operations.
+    pub fn synced_image(&self) -> Image {
+        self.image_with(&self.unsynced(), self.writeback().prefix(0))
     }
 
     /// The images of a kill after the first page of the last operation, and before its last page,
@@ -162,7 +167,7 @@ impl Log {
         let end = self.next - (0..self.next).rev().take_while(is_dropped).count() as Serial;
         let mut hasher = DefaultHasher::new();
         (end, Vec::from_iter(outcomes.range(..end))).hash(&mut hasher);
-        Image { lost, signature: hasher.finish(), outcomes }
+        Image { lost, signature: hasher.finish(), outcomes, evicted: Vec::new() }
     }
 
     /// Rewrites the files as if the logged operations had these `outcomes`. With a `copier`, it

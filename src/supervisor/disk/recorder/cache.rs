@@ -1,5 +1,6 @@
 //! Keeps the log in step with the pages that no system call shows: mapped ones, and lost ones.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
@@ -7,8 +8,10 @@ use std::{fs, io};
 
 use super::{Recorder, Sync, Unlogged};
 use crate::disk::contents::{Edit, Undo};
+use crate::disk::image::Image;
 use crate::disk::inode::{Identity, Inode};
 use crate::disk::log::{BYTES_MAX, Scope};
+use crate::disk::outcome::SeededRng;
 use crate::disk::pages::{LostPages, MappedFile};
 use crate::disk::report::{Origin, Uncovered};
 
@@ -74,9 +77,10 @@ impl Recorder {
 
     fn log_mapped_writes_in(&mut self, file: Identity, bytes: &Range<u64>) {
         let Some(MappedFile { inode, name, .. }) = self.mapped.get(&file) else { return };
-        let (inode, origin) = (Rc::clone(inode), Origin::Mapping(name.clone()));
+        let (inode, path) = (Rc::clone(inode), name.clone());
         for undo in self.take_mapped_writes(file, bytes) {
-            self.log_edit(Rc::clone(&inode), undo, origin.clone());
+            let offset = touched(&undo.edit, undo.old_length).start;
+            self.log_edit(Rc::clone(&inode), undo, Origin::Mapping { path: path.clone(), offset });
         }
     }
 
@@ -114,7 +118,7 @@ impl Recorder {
     /// Ends the sync of `thread` with a failure, in which `seed` decides which pages are lost.
     pub fn fail_sync(&mut self, thread: i32, seed: u64) {
         let Some(Sync { scope, end, .. }) = self.syncs.remove(&thread) else { return };
-        match self.log.fail_sync(scope, end, seed) {
+        match self.log.fail_sync(scope, end, (!self.has_total_sync_failures).then_some(seed)) {
             Ok(Some(mut lost)) => {
                 let earlier = self.lost_pages.remove(&lost.inode.identity);
                 lost.on_disk.extend(earlier.into_iter().flat_map(|earlier| earlier.on_disk));
@@ -123,6 +127,31 @@ impl Recorder {
             Ok(None) => {}
             Err(error) => self.skip(error.into()),
         }
+    }
+
+    pub fn few_images(&mut self, seed: u64) -> Vec<Image> {
+        self.log_mapped_writes(Scope::All);
+        let mut rng = SeededRng::new(seed);
+        let images = [
+            self.with_evictions(self.log.crash_image(), &mut || true),
+            self.with_evictions(self.log.crash_image(), &mut || rng.flip()),
+            self.with_evictions(self.log.synced_image(), &mut || true),
+            self.with_evictions(self.log.image(seed), &mut || true),
+        ];
+        images.into_iter().filter(|image| !image.lost.is_empty()).collect()
+    }
+
+    /// `image`, without those pages of failed syncs for which `is_evicted` says so.
+    fn with_evictions(&self, mut image: Image, is_evicted: &mut dyn FnMut() -> bool) -> Image {
+        for (file, lost) in &self.lost_pages {
+            let starts = Vec::from_iter(lost.on_disk.keys().copied().filter(|_| is_evicted()));
+            let mut hasher = DefaultHasher::new();
+            (image.signature, &starts).hash(&mut hasher);
+            image.signature = hasher.finish();
+            image.lost.splice(..0, lost.writes_to(&starts));
+            image.evicted.extend(starts.iter().map(|start| (*file, *start)));
+        }
+        image
     }
 
     /// Evicts the pages that failed syncs have lost, and returns their number. No process may be

@@ -11,7 +11,7 @@ use nix::libc::*;
 use super::Kernel;
 use super::descriptors::File;
 use super::disk::{DiskCall, written_file};
-use super::path_requests::{Named, Request, followed, path, real_path, request};
+use super::path_requests::{Named, Request, WORKING_DIRECTORY, followed, path, real_path, request};
 use super::thread::Syscall;
 use crate::Rules;
 use crate::disk::path_of;
@@ -77,10 +77,34 @@ fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
     }
 }
 
+/// The path that `call` looks up in order to read a file or its metadata, if it does.
+fn looked_up(call: &Syscall) -> Option<PathBuf> {
+    let [first, second, third, ..] = call.arguments();
+    let reads = |flags: u64| flags as i32 & (O_WRONLY | O_TRUNC | O_CREAT) == 0;
+    let named = match call.number() {
+        SYS_open if reads(second) => (WORKING_DIRECTORY, first),
+        SYS_openat if reads(third) => (first, second),
+        SYS_stat | SYS_lstat | SYS_access => (WORKING_DIRECTORY, first),
+        SYS_newfstatat | SYS_statx | SYS_faccessat | SYS_faccessat2 => (first, second),
+        _ => return None,
+    };
+    // An empty path stands for a file that is open already, perhaps only for writing.
+    call.tracee.read_path(named.1).ok().filter(|bytes| !bytes.is_empty())?;
+    let path = path(call, named).ok()?;
+    path.canonicalize().ok().or_else(|| real_path(&path))
+}
+
 impl Kernel {
+    fn note_lookup(&self, call: &Syscall) {
+        if let Some(outside) = self.devices.outside.as_ref().filter(|it| it.is_watching()) {
+            looked_up(call).inspect(|real| outside.note_lookup(real));
+        }
+    }
+
     /// Notes a `call` of this `kind` that writes or maps an open file. For a call that changes
     /// files by their paths, it returns the changes, which `complete_changes` takes after the call.
     pub(super) fn begin_changes(&self, call: &Syscall, kind: Option<DiskCall>) -> Vec<Change> {
+        self.note_lookup(call);
         let has_use = self.devices.outside.is_some() || self.private_files().is_some();
         let descriptors = &self.processes[&call.process].descriptors;
         let descriptor = |index: usize| descriptors.get(call.arguments()[index] as i32).ok();

@@ -12,7 +12,7 @@ use nix::sys::stat::fstat;
 use rand_chacha::rand_core::Rng;
 
 use super::descriptors::File;
-use super::disk::{DiskCall, synced_mapping, written_file};
+use super::disk::{DiskCall, extent, synced_mapping, written_file};
 use super::path_requests::{Named, Request, followed, path, real_path, request};
 use super::thread::{Action, Syscall};
 use super::{Kernel, attribute_requests};
@@ -95,6 +95,9 @@ impl Kernel {
             (DiskCall::Write, SYS_ftruncate) => self.point_on(CallKind::Truncate, &*written()?),
             (DiskCall::Write, SYS_fallocate) => self.point_on(CallKind::Allocate, &*written()?),
             (DiskCall::Write, _) => self.point_on(CallKind::Write, &*written()?),
+            (DiskCall::Sync, SYS_sync_file_range) if self.devices.disk.is_some() => {
+                self.point_on(CallKind::SyncFileRange, &*self.file(call).ok()?)
+            }
             (DiskCall::Sync, SYS_sync | SYS_syncfs) if ends_sync => {
                 Some(Point { kind: CallKind::Sync, path: None, to: None })
             }
@@ -139,7 +142,7 @@ impl Kernel {
     /// to its usual handler.
     pub(super) fn observe(
         &mut self,
-        call: &Syscall,
+        call: &mut Syscall,
         find: FindPoint<'_>,
     ) -> Result<Option<Action>> {
         let Some(observer) = self.devices.observer.clone().filter(|_| !call.is_resumed) else {
@@ -148,7 +151,9 @@ impl Kernel {
         let point = find(self, call).map(Arc::new);
         self.devices.disk.iter().for_each(|disk| disk.recorder().note_point(point.clone()));
         let Some(point) = point else { return Ok(None) };
-        match observer.decide(&point) {
+        let descriptors = &self.processes[&call.process].descriptors;
+        match observer.decide(&point, &|| extent(call, point.kind, descriptors)) {
+            Decision::Shorten(length) => self.shorten(call, length).map(|()| None),
             Decision::Proceed => Ok(None),
             Decision::Stop => Ok(Some(Action::Stop(Point::clone(&point)))),
             Decision::Fail(error) => {

@@ -18,7 +18,7 @@ use nix::libc::{self, MAP_PRIVATE, MAP_SHARED, PROT_READ, PROT_WRITE};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, MemfdFlags, Mode, RenameFlags};
 use seedbed_supervisor::disk::{Disk, Image};
 use seedbed_supervisor::local::{Devices, LocalProcess, Tracer, with_tracer};
-use seedbed_supervisor::point::{CallKind, Decision, DiskError, Observer, Point};
+use seedbed_supervisor::point::{CallKind, Decision, DiskError, Extent, Observer, Point};
 use seedbed_supervisor::{Launch, Output, Rules};
 
 use crate::common::guest;
@@ -35,7 +35,7 @@ pub struct Points {
 }
 
 impl Observer for Points {
-    fn decide(&self, point: &Point) -> Decision {
+    fn decide(&self, point: &Point, _: &dyn Fn() -> Option<Extent>) -> Decision {
         if point.kind == CallKind::Send {
             return Decision::Proceed;
         }

@@ -14,7 +14,8 @@ fn each_call_that_changes_or_syncs_a_file_is_one_point() {
         ("cd d; rename ../f g; unlink g; cd ..; rmdir d", "rename f to d/g; remove d/g; remove d"),
         ("fsync f; fdatasync d; fsync .; msync f; sync", "sync f; sync d; sync .; sync f; sync"),
         ("write-dsync f a; tmpfile a g", "write f; sync f; create g"),
-        ("sync_file_range f; create ../outside; create /dev/null; memfd; map f", ""),
+        ("sync_file_range f", "sync_file_range f"),
+        ("create ../outside; create /dev/null; memfd; map f", ""),
     ];
     with_machine(Disk::new, |machine| {
         for stops in [false, true] {

@@ -4,6 +4,7 @@
 //! refused with the error of a system that lacks it, so that programs fall back.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+mod extents;
 mod mappings;
 mod paths;
 mod writes;
@@ -22,6 +23,7 @@ use super::thread::{Action, Event, Syscall, Wait};
 use crate::Rules;
 use crate::disk::{Identity, Recorder, Scope, path_of};
 use crate::time::{MICROSECOND, Time};
+pub(super) use extents::extent;
 pub(super) use mappings::synced_mapping;
 pub(super) use writes::written_file;
 

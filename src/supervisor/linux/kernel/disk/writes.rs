@@ -43,7 +43,7 @@ pub(super) fn execute(
     recorder.edit(&path_of(&file.fd), edit, || call.execute(call.number(), &call.arguments()))
 }
 
-fn length(file: &File) -> Result<u64> {
+pub(super) fn length(file: &File) -> Result<u64> {
     Ok(fstat(&file.fd)?.st_size as u64)
 }
 
@@ -58,7 +58,7 @@ fn allocation(file: &File, mode: i32, start: u64, end: u64) -> Result<Edit> {
 
 /// The offset in `file` at which the write of `call` begins. With `O_APPEND`, Linux ignores the
 /// offset of a `pwrite`.
-fn offset(call: &Syscall, file: &File) -> Result<u64> {
+pub(super) fn offset(call: &Syscall, file: &File) -> Result<u64> {
     match (call.number(), call.arguments()[3]) {
         _ if file.flags()?.contains(OFlag::O_APPEND) => length(file),
         (SYS_pwrite64 | SYS_pwritev, offset) => Ok(offset),
@@ -69,7 +69,7 @@ fn offset(call: &Syscall, file: &File) -> Result<u64> {
 }
 
 /// The most bytes that a call may write.
-fn count(call: &Syscall, descriptors: &Descriptors) -> Result<u64> {
+pub(super) fn count(call: &Syscall, descriptors: &Descriptors) -> Result<u64> {
     match (call.number(), call.arguments()) {
         (SYS_writev | SYS_pwritev, [_, address, count, ..]) => {
             let buffers = call.tracee.read_iovecs(address, count)?;

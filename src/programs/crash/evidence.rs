@@ -1,0 +1,162 @@
+//! The controls of a crash test, and the verdict of a search that has found no failure.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use seedbed_supervisor::disk::{copy_directory, digest_of_directory, set_modified};
+
+use super::Fault;
+use super::calls::Call;
+use super::checker::{Checker, Checks};
+use super::machine::{FOLDER, TMP, supervised};
+use super::run::{Program, Recording, uncopied};
+use super::states::States;
+use crate::harness::one_shot::{Ending, GO_ON};
+use crate::harness::points::without_numbers;
+use crate::harness::verdict::{Skip, Verdict};
+
+/// The checks of a test that need no fault.
+pub struct Controls<'a> {
+    pub states: &'a States<'a>,
+    pub checks: &'a Checks<'a>,
+    /// The machine's folder with the files that the command leaves.
+    pub end: &'a Path,
+}
+
+/// Replaces the contents of `file` with garbage, and keeps its attributes.
+fn garble(file: &Path) -> std::io::Result<()> {
+    let metadata = file.metadata()?;
+    #[cfg(unix)]
+    fs::set_permissions(file, std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+    fs::write(file, [0xa5; 8192])?;
+    set_modified(file, metadata.modified()?)?;
+    fs::set_permissions(file, metadata.permissions())
+}
+
+/// The advice for a command with these `calls` that seems to keep its store under a random name in
+/// `/tmp`, after a `separator`. The text is empty for any other command.
+pub fn advice_on_tmp(calls: &[Call], separator: &str) -> String {
+    let names = calls.iter().flat_map(Call::paths).filter_map(|path| path.strip_prefix("/tmp/"));
+    let mut names = names.filter_map(|path| path.split('/').next());
+    names.find(|name| without_numbers(name) != *name).map_or_else(String::new, |name| {
+        format!(
+            "{separator}The command uses /tmp/{name}. A name from `tempdir()` or `mktemp` is \
+             another one in the setup, the command and the check, so give the store a relative path"
+        )
+    })
+}
+
+impl Controls<'_> {
+    /// Runs the check with all promises in a copy of the machine's folder `root`, in which the
+    /// files `garbled` are garbage. Their paths are as in calls.
+    fn check_in_copy(&self, root: &Path, garbled: &BTreeSet<&String>) -> Result<Ending, String> {
+        let copy = self.states.workload.new_root();
+        copy_directory(root, &copy, &[]).map_err(uncopied)?;
+        let files = garbled.iter().map(|path| match path.strip_prefix('/') {
+            Some(in_tmp) => copy.join(in_tmp),
+            None => copy.join(FOLDER).join(path),
+        });
+        for file in files.filter(|it| it.symlink_metadata().is_ok_and(|it| it.is_file())) {
+            let _ = garble(&file);
+        }
+        let promises = &self.states.recording.promises.lines;
+        Ok(supervised(|tracer| Checker::new(self.checks, tracer).check(&copy, promises))?.ending)
+    }
+
+    /// Fails unless the check passes without a fault. If it is to be crashed, it must pass twice.
+    pub fn require_pass(&self) -> Result<(), String> {
+        let States { workload, recording, .. } = self.states;
+        let ending = self.check_in_copy(self.end, &BTreeSet::new())?;
+        if !ending.is_success() {
+            let advice = advice_on_tmp(&recording.calls, "\n");
+            return Err(format!("without any fault, the check {}{advice}", ending.explanation()));
+        } else if workload.test.recoveries == 0 {
+            return Ok(());
+        }
+        let checked = workload.new_root();
+        let program = Program::Recovery { state: self.end, promises: &recording.promises.lines };
+        let run = supervised(|tracer| {
+            workload.run(tracer, (program, Fault::Crash), &mut |moment| match moment.call {
+                Some(_) => GO_ON,
+                None => moment.write(&moment.disk.crash_image(), &checked).and(GO_ON),
+            })
+        })?;
+        if let Some(excess) = run.excess {
+            return Err(format!("the recovery can't be crashed, because the check {excess}"));
+        }
+        match self.check_in_copy(&checked, &BTreeSet::new())? {
+            ending if ending.is_success() => Ok(()),
+            ending => Err(format!(
+                "a crash in the recovery needs a check that can run again in what it leaves. \
+                 Without any fault, its second run {}",
+                ending.explanation()
+            )),
+        }
+    }
+
+    /// The vacuous verdict of a test that could not have failed, if this is one. Adds the caveat
+    /// of a test that could hardly have failed.
+    fn vacuity(&self, caveats: &mut Vec<String>) -> Result<Option<Verdict>, String> {
+        let Recording { calls, promises, .. } = self.states.recording;
+        let prepared = self.states.workload.prepared;
+        let digests =
+            |root: &Path| [FOLDER, TMP].map(|name| digest_of_directory(&root.join(name)).ok());
+        let paths = BTreeSet::from_iter(calls.iter().flat_map(Call::paths));
+        if paths.is_empty() && digests(self.end) == digests(prepared) {
+            let reason = "the command writes no file in its folder";
+            return Ok(Some(Verdict::vacuous(Skip::NoWriteSucceeds, reason)));
+        } else if promises.lines.is_empty() {
+            let reason = "the command prints no promise: let it print a line whenever it has \
+                          stored something";
+            return Ok(Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason)));
+        }
+        if self.check_in_copy(prepared, &BTreeSet::new())?.is_success() {
+            if self.check_in_copy(self.end, &paths)?.is_success() {
+                let reason = format!(
+                    "the check can't fail: it passes if all that the command writes is lost, and \
+                     if all is garbage{}",
+                    advice_on_tmp(calls, ". ")
+                );
+                return Ok(Some(Verdict::vacuous(Skip::NotApplicable, reason)));
+            }
+            caveats.push("the check also passes if all that the command writes is lost".to_owned());
+        }
+        Ok(None)
+    }
+
+    /// The verdict of a whole search that has found nothing, and the caveats of a pass.
+    pub fn verdict(
+        &self,
+        uncovered_reads: &BTreeSet<PathBuf>,
+        has_overflowed: bool,
+        caveats: &mut Vec<String>,
+    ) -> Result<Verdict, String> {
+        if let Some(path) = uncovered_reads.first() {
+            return Ok(Verdict::incomplete(format!(
+                "the check reads {}, which the command changes outside the folder, where no fault \
+                 covers it: keep that file in the folder",
+                path.display()
+            )));
+        } else if let Some(verdict) = self.vacuity(caveats)? {
+            return Ok(verdict);
+        }
+        let Recording { calls, promises, leaves_process, mapped, .. } = self.states.recording;
+        // A closure's promises are never buffered.
+        let printed = (!self.checks.test.has_closures).then_some(promises);
+        caveats.extend(printed.and_then(|promises| promises.caveat()));
+        caveats.extend(mapped.first().map(|name| {
+            format!("no crash is tried between two stores to a shared mapping, as of {name}")
+        }));
+        let overflow = "a power loss can undo at most 4,096 operations, 64 MiB or 256 files, and \
+                        the command leaves more unsynced: let it do less";
+        let is_sample = self.states.moments.len() <= calls.len();
+        let missing = [
+            printed.and_then(|promises| promises.missing_evidence(calls.len())),
+            leaves_process.then_some("the command leaves a process behind: wait for it, or end it"),
+            has_overflowed.then_some(overflow),
+            is_sample.then_some("only a sample of the points is tried"),
+        ];
+        Ok(missing.into_iter().flatten().next().map_or(Verdict::Holds, Verdict::incomplete))
+    }
+}

@@ -1,0 +1,78 @@
+//! Tests of `seedbed crash` whose faults miss the store or its promises, and so must not pass.
+
+use std::fs;
+
+use libtest_mimic::Trial;
+use tempfile::TempDir;
+
+use crate::crash::{crash, folder, report};
+
+pub fn all() -> Vec<Trial> {
+    trials![
+        a_check_that_reads_outside_the_folder_is_incomplete,
+        a_store_in_tmp_is_tested_and_saved,
+        a_store_in_tmp_that_cannot_be_tested_gets_a_remedy,
+        promises_that_are_partly_buffered_are_noticed,
+    ]
+}
+
+fn a_check_that_reads_outside_the_folder_is_incomplete() {
+    // Each command has its own `/tmp`, but shares `/var/tmp`.
+    let (folder, home) = (folder(), TempDir::new_in("/var/tmp").unwrap());
+    let file = home.path().join("file");
+    for (change, check, status) in [
+        ("echo a > $f", "grep -q a $f", 3),
+        ("echo a > $f.new; mv $f.new $f", "read line < $f", 3),
+        (": > $f", "test -e $f", 3),
+        ("rm -f $f", "test ! -e $f", 3),
+        ("echo a >> $f", "echo b >> $f", 0),
+        ("cat $f >&2", "cat $f", 0),
+    ] {
+        fs::write(&file, "old\n").unwrap();
+        let options = format!("--check 'f={}; {check} && sh check'", file.display());
+        let command = format!("sh -c 'f={}; {change}; sh save right'", file.display());
+        let text = if status == 3 { "/file, which the command changes" } else { "no failure" };
+        folder.expect(&crash(&options, &command), status, text);
+    }
+}
+
+fn a_store_in_tmp_is_tested_and_saved() {
+    let folder = folder();
+    let setup = "--setup 'mkdir /tmp/seedbed-store; cp * /tmp/seedbed-store'";
+    let options = format!("{setup} --check 'cd /tmp/seedbed-store; sh check'");
+    let command = |way: &str| format!("sh -c 'cd /tmp/seedbed-store; sh save {way}'");
+    assert_eq!(report(&folder, (&options, &command("right")), 0)["caveats"], serde_json::json!([]));
+    let found = report(&folder, (&options, &command("in-place")), 1);
+    let state = found["failures"][0]["folder"].as_str().unwrap();
+    assert_eq!(folder.read(&format!("{state}.tmp/seedbed-store/config")), "");
+    folder.expect(&crash(&format!("{options} --recheck {state}"), ""), 1, "<i>damaged");
+}
+
+fn a_store_in_tmp_that_cannot_be_tested_gets_a_remedy() {
+    let (folder, of_host) = (folder(), TempDir::new_in("/tmp").unwrap());
+    let random = "sh -c 'cd $(mktemp -d) && echo new > config && echo saved'";
+    for (check, status) in [("cat config", 2), ("test ! -e config || test -s config", 3)] {
+        let options = format!("--check 'cd $(mktemp -d); {check}'");
+        folder.expect(&crash(&options, random), status, "give the store a relative path");
+    }
+    // The check would find the host's file in the place of the removed one.
+    fs::write(of_host.path().join("config"), "old\n").unwrap();
+    let store = of_host.path().display();
+    let check = format!("--no-power-loss --check 'grep -x -e old -e new {store}/config'");
+    let command = format!("sh -c 'cd {store}; echo new > n; rm config; mv n config; echo saved'");
+    folder.expect(&crash(&check, &command), 3, "keep that file in the folder");
+}
+
+fn promises_that_are_partly_buffered_are_noticed() {
+    let folder = folder();
+    folder.write("work/add", "for n in $1; do echo $n >> log; printf \"$2\" $n $n; done");
+    let check = "--no-power-loss --check 'while read n; do grep -qx $n log || exit; done'";
+    for (script, status, text) in [
+        (r#"sh add 1 "%s%.0s\n"; sh add "2 3 4" "%s%.0s\n" | sort"#, 3, "come late and at once"),
+        (r#"for n in 1 2; do sh add "1 2" "%-2047s%.0s\n" | sort; done"#, 3, "late and at once"),
+        (r#"for n in 1 2; do sh add "1 2" "%s%.0s\n" | sort; done"#, 0, "but 2 promises come at"),
+        (r#": > log; sh add 1 "%s%.0s\n"; sh add "2 3" "%s\n%s\n""#, 0, "at 4 points (only"),
+    ] {
+        folder.expect(&crash(check, &format!("sh -c '{script}'")), status, text);
+    }
+}
