@@ -67,6 +67,54 @@ fn a_sample_of_the_points_does_not_pass() {
     replacing([true, true]).max_points(2).assert_holds();
 }
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+fn a_command_may_panic_at_a_disk_error_but_may_not_ignore_it() {
+    let test = |handle: fn(io::Result<()>)| {
+        CrashTest::new(
+            move |promises| {
+                handle(replace("config", "new", [true; 2]));
+                promises.make("saved");
+            },
+            |promises| assert!(promises.is_empty() || fs::exists("config").unwrap(), "it is lost"),
+        )
+    };
+    test(Result::unwrap).assert_holds();
+    test(drop).fail_fast().assert_fails("it is lost");
+    test(drop).disk_errors(false).assert_holds();
+    test(drop).without_power_loss().assert_holds();
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+fn a_recovery_that_writes_in_place_fails_if_it_is_crashed() {
+    let test = |rewrite: fn(&str) -> io::Result<()>| {
+        let check = move |promises: Vec<String>| {
+            let text = fs::read_to_string("config").unwrap_or_default();
+            assert!(promises.is_empty() || text == "new", "it is lost");
+            rewrite(&text)
+        };
+        CrashTest::new(|it| replace("config", "new", [true; 2]).map(|()| it.make("saved")), check)
+            .without_power_loss()
+    };
+    test(|text| fs::write("config", text)).assert_holds();
+    test(|text| fs::write("config", text)).crash_recovery(2).assert_fails("it is lost");
+    test(|text| replace("config", text, [true; 2])).crash_recovery(2).assert_holds();
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+#[should_panic = "give the store a relative path"]
+fn a_store_in_a_temporary_folder_gets_the_remedy() {
+    let folder = tempfile::tempdir().unwrap();
+    let [written, read] = [(); 2].map(|()| folder.path().join("config"));
+    CrashTest::new(
+        |it| fs::write(written, "new").map(move |()| it.make(1)),
+        |_| fs::read(read).map(drop),
+    )
+    .assert_holds();
+}
+
 async fn expect_rising_counts(mut client: Client) {
     let mut last = 0;
     while let Some(step) = client.next().await {
@@ -109,4 +157,45 @@ fn a_server_may_panic_at_a_disk_error_but_may_not_acknowledge_what_it_loses() {
     };
     counter(ignores_errors).faults([Fault::DiskError]).simulate(0..4).assert_panics("is repeated");
     counter(|_| count(true)).faults([Fault::DiskError]).simulate(0..4).assert_holds();
+}
+
+/// Appends a record with `append`, drops a torn one before that, and returns the record's number.
+fn count_records(append: fn(&mut File, &[u8]) -> io::Result<()>) -> String {
+    let mut file = File::options().create(true).append(true).open("count").unwrap();
+    let count = file.metadata().unwrap().len() / 6;
+    file.set_len(count * 6).and_then(|()| append(&mut file, b"record")).unwrap();
+    (count + 1).to_string()
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+fn a_server_must_complete_a_short_write() {
+    let simulate = |handle| counter(handle).faults([Fault::DiskError]).simulate(0..8);
+    simulate(|_| count_records(|file, bytes| file.write(bytes).map(drop)))
+        .assert_panics("is repeated");
+    simulate(|_| count_records(File::write_all)).assert_holds();
+}
+
+/// Appends to the file `data`, and then to an `index`, which must never be longer.
+fn count_with_index(syncs_data: bool) -> String {
+    let open = |name| File::options().create(true).append(true).open(name).unwrap();
+    let [mut data, mut index] = ["data", "index"].map(open);
+    let lengths = [&data, &index].map(|file| file.metadata().unwrap().len());
+    assert!(lengths[1] <= lengths[0], "the index is ahead");
+    data.write_all(b"x").unwrap();
+    if syncs_data {
+        data.sync_all().unwrap();
+    }
+    index.write_all(b"x").and_then(|()| data.sync_all()).and_then(|()| index.sync_all()).unwrap();
+    (lengths[1] + 1).to_string()
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+fn the_disk_of_a_service_keeps_data_in_no_order() {
+    let simulate = |handle| counter(handle).faults([Fault::PowerLoss]).simulate(0..24);
+    simulate(|_| count_with_index(false)).assert_panics("the index is ahead");
+    simulate(|_| count_with_index(true)).assert_holds();
 }

@@ -304,3 +304,21 @@ fn a_kept_race_is_found_although_its_function_is_gone() {
     assert!(expect(&[BUG], false).contains("in the regression trace"));
     assert!(expect(&[], true).contains(warning));
 }
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+fn a_saved_state_of_a_crash_test_is_checked_again_with_a_backtrace() {
+    let package = Package::new();
+    let run = |variables: &[(&str, &str)]| {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args(["crashes::a_config_survives_a_crash", "--exact", "--nocapture"]);
+        package.run(command, variables).1
+    };
+    let message = run(&[]);
+    let variable = after(&message, "recheck:").split(' ').next().unwrap().split_once('=').unwrap();
+    let again = run(&[variable]);
+    for text in ["it is ``\nstack backtrace", "failure-1: the check exits with status 1"] {
+        assert!(again.contains(text) && !message.contains(text), "{text}: {again}");
+    }
+}

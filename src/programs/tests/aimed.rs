@@ -59,6 +59,8 @@ fn a_crash_falls_between_an_answer_and_its_write() {
 
     let point = "--set 'spared-points=write log, after sync log'";
     folder.expect(&test("answers-first", &format!("{options} {point}")), 0, "and spare ");
+    let misspelt = "--nemesis crash --seeds 0..2 --set 'spared-points=write logs'";
+    folder.expect(&test("none", misspelt), 0, "`write logs` matches no point");
     let passed = report(&folder, &test("none", "--nemesis crash,power-loss --seeds 0..8"), 0);
     let count = |key: &str| passed["statistics"]["points"][key].as_array().unwrap().len();
     assert!(count("hit") >= 5 && count("spared") == 0, "{passed}");
@@ -179,6 +181,11 @@ fn a_seed_has_the_same_aimed_faults_alone_in_a_range_and_in_a_shard() {
     }
     let merged = report(&folder, "merge shard-0-of-2.json shard-1-of-2.json", 0);
     assert_eq!((digest(&merged), &merged["statistics"]), (digest(&whole), &whole["statistics"]));
+
+    assert!(!merged["notes"].to_string().contains("older disk"), "{merged}");
+    let older = folder.read("shard-0-of-2.json").replace("runs_with_writeback", "unknown");
+    folder.write("shard-0-of-2.json", &older);
+    folder.expect("merge shard-0-of-2.json shard-1-of-2.json", 0, "2 runs had an older disk");
 }
 
 fn aimed_faults_keep_to_their_targets() {
@@ -250,7 +257,9 @@ fn a_program_is_crashed_between_two_calls() {
         let options = format!("--nemesis crash --seeds 0..10 --set 'spared-points={points}'");
         program(&options, "in-place")
     };
-    folder.expect(&sparing("write set, after truncate set"), 0, "and spare ");
+    let printed = folder.expect(&sparing("write set, after truncate set"), 0, "and spare ");
+    assert!(!printed.contains("matches no point"), "{printed}");
+    folder.expect(&sparing("write sets"), 1, "the spared point `write sets` matches no point");
     assert!(!folder.expect(&sparing("all"), 0, "no violation").contains("faults hit"));
     folder.expect(&sparing("recovery"), 1, sentence);
     folder.expect(&sparing("boot"), 2, "`boot` names no point");

@@ -145,6 +145,7 @@ fn the_reuse_of_inode_numbers_changes_no_result() {
 
 fn a_test_without_evidence_does_not_pass() {
     let (folder, right) = (folder(), "sh save right");
+    let early = "sh -ec 'echo new > n; sync n; printf saved; mv n config; sync .'";
     for (options, command, status, text) in [
         ("", "sh -c 'sh save right > /dev/null'", 3, "the command prints no promise"),
         ("--check true", "echo saved", 3, "writes no file in its folder"),
@@ -153,7 +154,8 @@ fn a_test_without_evidence_does_not_pass() {
         ("--setup 'chmod +x config' --check 'test -x config'", "sh save in-place", 3, "can't fail"),
         ("--check 'grep -q -e old -e new config'", right, 0, "but the check also passes if all"),
         ("", "sh -c 'sh save right && echo again'", 3, "as if they were buffered"),
-        ("", "sh -ec 'echo new > n; sync n; printf saved; mv n config; sync .'", 3, "whole line"),
+        ("", early, 1, "only after a disk error"),
+        ("--no-disk-errors", early, 3, "whole line"),
         ("", "sh -c 'sh save right; (sleep 1; : > config) &'", 3, "leaves a process behind"),
         ("", "sh -c 'sh save right & wait'", 0, "no failure"),
     ] {

@@ -40,6 +40,13 @@ const SLOW: &[&str] = &[
     "the_result_depends_on_neither_the_jobs_nor_the_folder",
     "the_reuse_of_inode_numbers_changes_no_result",
     "too_much_is_refused_or_sampled",
+    // crash_errors.rs
+    "a_command_may_abort_hang_or_flood_after_a_disk_error",
+    "a_crash_in_the_recovery_needs_its_switch",
+    "each_ignored_error_is_found_and_named",
+    "errors_and_recoveries_do_not_depend_on_the_jobs",
+    // crash_evidence.rs
+    "a_check_that_reads_outside_the_folder_is_incomplete",
     // faults.rs
     "replicas_in_memory_survive_only_while_one_is_up",
     // findings.rs

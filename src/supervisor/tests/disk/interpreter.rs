@@ -30,12 +30,14 @@ pub struct Points {
     pub seen: RefCell<Vec<String>>,
     /// The kind of the next call that fails.
     pub failing: Cell<Option<CallKind>>,
+    /// Whether each write is cut short that can be.
+    pub shortens: Cell<bool>,
     /// Whether a step ends at each point of a file.
     pub stops: Cell<bool>,
 }
 
 impl Observer for Points {
-    fn decide(&self, point: &Point, _: &dyn Fn() -> Option<Extent>) -> Decision {
+    fn decide(&self, point: &Point, extent: &dyn Fn() -> Option<Extent>) -> Decision {
         if point.kind == CallKind::Send {
             return Decision::Proceed;
         }
@@ -43,6 +45,11 @@ impl Observer for Points {
         if self.failing.get() == Some(point.kind) {
             self.failing.set(None);
             return Decision::Fail(DiskError::Eio);
+        }
+        if self.shortens.get()
+            && let Some(length) = extent().and_then(|it| it.short_length)
+        {
+            return Decision::Shorten(length);
         }
         if self.stops.get() { Decision::Stop } else { Decision::Proceed }
     }
@@ -208,7 +215,10 @@ pub fn change_file(words: &[&str]) -> io::Result<()> {
         ["append", path, bytes] => open(path, libc::O_APPEND)?.write_all(&data(bytes))?,
         ["write-sync", path, bytes] => open(path, libc::O_SYNC)?.write_all(&data(bytes))?,
         ["write-dsync", path, bytes] => open(path, libc::O_DSYNC)?.write_all(&data(bytes))?,
-        ["writev", path, one, other] => _ = open(path, 0)?.write_vectored(&slices(one, other))?,
+        ["writev", path, one, other] => {
+            let buffers = [data(one), data(other)];
+            _ = open(path, 0)?.write_vectored(&buffers.each_ref().map(|it| IoSlice::new(it)))?;
+        }
         ["pwrite", path, at, bytes] => open(path, 0)?.write_all_at(&data(bytes), number(at))?,
         ["pwrite-append", path, at, bytes] => {
             open(path, libc::O_APPEND)?.write_all_at(&data(bytes), number(at))?;

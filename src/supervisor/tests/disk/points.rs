@@ -46,3 +46,25 @@ fn a_step_ends_before_its_call_and_an_image_names_what_it_lacks() {
         );
     });
 }
+
+#[test]
+fn a_full_disk_cuts_a_write_at_a_page_and_a_small_append_in_its_middle() {
+    with_machine(super::writeback::posix, |machine| {
+        machine.points.shortens.set(true);
+        for (script, expected) in [
+            ("writev f a*4000 a*200", "f=a*4096"),
+            ("writev f a*16000 b*384", "f=a*8192"),
+            ("pwritev f 3 ab cdef", "f=oldabc"),
+            ("copy f f 3", "f=oldo"),
+            ("writev f a b", "f=abd"),
+            // This command goes on after each short write.
+            ("append f abcd", "f=oldabcd"),
+        ] {
+            machine.reset(&[("f", b"old")]);
+            machine.run(script);
+            assert_eq!(machine.listing(), expected, "{script}");
+            assert_eq!(machine.listing_of(&machine.disk.images_to_try(0)[0]), "f=old", "{script}");
+            machine.disk.lose_power(0).unwrap();
+        }
+    });
+}
