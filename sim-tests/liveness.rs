@@ -5,6 +5,7 @@ mod counting;
 mod cycles;
 mod ends;
 mod fair_choices;
+mod probes;
 
 use seedbed::prelude::*;
 use seedbed::testing::{Report, Suite, TestOptions};

@@ -6,7 +6,7 @@ use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::Status;
 
 use super::interpreter::{Interpreter, Point};
-use super::scheduler::Obligation;
+use super::scheduler::{ChoosingInput, Obligation};
 use super::timelock::Time;
 use super::{EXTRA_MESSAGES_USUAL, NodeTimer, NotQuiescent, Settling};
 
@@ -20,6 +20,9 @@ const ECHO_CHAIN_MAX: usize = 4;
 
 /// If a round needs more iterations than this without a tick, quiescence is undecided.
 const STEPS_PER_TICK_MAX: usize = 20_000;
+
+/// The most choices of a timer that are taken round-robin. Each of them takes at least one round.
+const ROUND_ROBIN_FIRINGS_MAX: usize = 64;
 
 /// Buffers that keep their memory from one step to the next.
 #[derive(Default)]
@@ -203,7 +206,8 @@ impl<I: Interpreter> Settling<I> {
             let mut choice = 0;
             // If the receiver makes a choice, its values are taken round-robin, which is fair.
             if choices > 1 {
-                let next = self.scheduler.next_choice.entry(flight.what()).or_default();
+                let input = ChoosingInput::Message(flight.what());
+                let next = self.scheduler.next_choice.entry(input).or_default();
                 choice = *next % choices;
                 *next = (choice + 1) % choices;
             }
@@ -252,9 +256,19 @@ impl<I: Interpreter> Settling<I> {
             }
             return;
         };
-        let tried = owed.map_or(0, |n| self.scheduler.obligations[n].tried.min(last));
+        let resumed = self.scheduler.next_choice.remove(&ChoosingInput::Timer(timer));
+        let in_round = owed.map_or(0, |n| self.scheduler.obligations[n].tried);
+        let tried = resumed.unwrap_or(in_round).min(last);
         let firing = firings.swap_remove(tried);
         self.act(firing);
+        if (1..ROUND_ROBIN_FIRINGS_MAX).contains(&last) {
+            if resumed.is_some() || self.world.waiting.wait(&timer).is_none() {
+                self.advance_round_robin(timer, tried, last);
+            }
+            if let Some(untried) = self.no_ops.untried_firings.get_mut(&timer) {
+                untried.remove(&tried);
+            }
+        }
         let Some(owed) = owed else { return };
         // If the step rearmed the timer, it has to fire again with its next choice.
         if tried < last
@@ -263,6 +277,16 @@ impl<I: Interpreter> Settling<I> {
             self.scheduler.obligations[owed] = Obligation::new(timer, tried + 1, wait.life());
         } else {
             self.scheduler.obligations.remove(owed);
+        }
+    }
+
+    /// Lets a timer go on with its next choice whenever it fires again, even in a later round.
+    fn advance_round_robin(&mut self, timer: NodeTimer, tried: usize, last: usize) {
+        if tried < last {
+            self.scheduler.next_choice.insert(ChoosingInput::Timer(timer), tried + 1);
+        }
+        if self.is_idle {
+            self.no_ops.untried_firings.entry(timer).or_insert_with(|| (0..=last).collect());
         }
     }
 

@@ -33,6 +33,7 @@ use crate::world::step::{Input, Transition, TransitionKind};
 use crate::world::system::{Instance, Status};
 
 use fair_round::{RoundEnd, Scratch};
+use scheduler::ChoosingInput;
 
 /// The number of fair rounds after which it is undecided whether a world that still changes ever
 /// reaches quiescence.
@@ -121,13 +122,15 @@ struct NoOps {
     /// How often each message arrived whose receiver makes a choice. Such a message counts as
     /// `arrived` only after each value of the choice was tried.
     deliveries: BTreeMap<Message, usize>,
+    /// For each timer whose choices are taken round-robin, the indices that were not yet tried.
+    untried_firings: BTreeMap<NodeTimer, BTreeSet<usize>>,
 }
 
 /// Everything on which the following rounds depend, at the beginning of a round.
 struct Snapshot {
     world: World,
     no_ops: NoOps,
-    next_choice: BTreeMap<Message, usize>,
+    next_choice: BTreeMap<ChoosingInput, usize>,
     /// The length of the path at that time, if the path is recorded.
     path_len: Option<usize>,
 }
@@ -381,8 +384,10 @@ impl<I: Interpreter> Settling<I> {
 
     /// Whether everything that is pending has already happened without changing anything. A message
     /// that is no longer in flight may be sent again, and then be handled with another choice.
+    /// Likewise, a timer may be armed again.
     fn is_fixed_point(&self) -> bool {
         !self.has_untried_choice
+            && self.no_ops.untried_firings.values().all(BTreeSet::is_empty)
             && self.world.waiting.armed().all(|(timer, _)| self.no_ops.fired.contains(&timer))
             && self.world.has_only_no_op_messages(&self.no_ops)
     }

@@ -24,6 +24,14 @@ impl Obligation {
     }
 }
 
+/// An input whose choices are taken round-robin.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum ChoosingInput {
+    Message(Message),
+    /// A timer that its own step has not rearmed, so that one round can't try all its choices.
+    Timer(NodeTimer),
+}
+
 /// The state of the scheduler. Together with the world, it determines all further steps.
 #[derive(Default, Hash)]
 pub(crate) struct Scheduler {
@@ -35,8 +43,8 @@ pub(crate) struct Scheduler {
     pub(super) steps_in_tick: usize,
     /// Whether only urgent events happen, so that time can pass.
     pub(super) urgent_only: bool,
-    /// For each message whose receiver makes a choice, the index of the delivery to take next.
-    pub(super) next_choice: BTreeMap<Message, usize>,
+    /// The index of the delivery or firing to take next. A timer has no entry for index 0.
+    pub(super) next_choice: BTreeMap<ChoosingInput, usize>,
 }
 
 impl Scheduler {
