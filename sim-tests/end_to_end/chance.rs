@@ -128,3 +128,24 @@ fn a_request_that_arrives_at_once_may_come_too_early() {
     let early = found.trace.iter().position(|step| step.starts_with("n1 gets 2 from n0"));
     assert!(early < found.trace.iter().position(|step| step == "tick 1"), "{:?}", found.trace);
 }
+
+#[test]
+fn final_calls_wait_for_a_choice_that_changes_a_node_only_later() {
+    let step = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| match input {
+        Input::Call(call, _) => {
+            toy.log.push(0);
+            if call.number == 0 {
+                ctx.arm(0, 1);
+            }
+            ctx.reply(call, 0);
+        }
+        Input::Fired(0) if ctx.choose(2) == 1 => ctx.arm(1, 1),
+        Input::Fired(1) if ctx.choose(2) == 1 => ctx.send(N1, 1),
+        Input::Recv(..) => toy.log.push(1),
+        _ => {}
+    };
+    let is_early = |system: &System<'_, Toy>| system.nodes().all(|toy| toy.log != [0, 1]);
+    let scenario = toys(one_call(), idle, step).final_calls(|_| [0]).always("early", is_early);
+    let report = checked_twice(scenario);
+    assert_eq!(report.verdict, Verdict::Holds, "{report}");
+}

@@ -5,6 +5,8 @@
 //! in a settled world. So every trace that has a final call also has the steps that led there, and
 //! shrinking can't remove them.
 
+use std::collections::VecDeque;
+
 use crate::protocol::NodeId;
 use crate::world::base::Interval;
 use crate::world::state::{Draws, Topic, World};
@@ -13,6 +15,9 @@ use crate::world::system::{Client, FinalCall, System};
 
 use super::interpreter::{Interpreter, Point, Uncached};
 use super::{EXTRA_MESSAGES_MAX, NotQuiescent, ROUNDS_TO_SETTLE, Settling};
+
+/// The most runs with other choices that one test for quiescence follows beyond their first step.
+const BRANCHES_MAX: usize = 64;
 
 /// Why a run lacks some or all of its final calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -103,7 +108,22 @@ impl World {
         let clients = copy.system.clients.clone();
         let interpreter = UntilChange { clients, ..UntilChange::default() };
         let mut settling = Settling::new(copy, interpreter);
-        settling.settle(ROUNDS_TO_SETTLE, |_| false).is_ok() && !settling.interpreter.has_changed
+        if settling.settle(ROUNDS_TO_SETTLE, |_| false).is_err() {
+            return false;
+        }
+        // Another choice may send a message or arm a timer that changes a node only later.
+        for _ in 0..BRANCHES_MAX {
+            let UntilChange { branches, has_changed: false, .. } = &mut settling.interpreter else {
+                break;
+            };
+            let Some((_, branch)) = branches.pop_front() else { break };
+            settling = Settling::new(branch, settling.interpreter);
+            // A branch that never settles is reported by the run that takes it.
+            if settling.settle(ROUNDS_TO_SETTLE, |_| false).is_err() {
+                break;
+            }
+        }
+        !settling.interpreter.has_changed
     }
 
     /// A copy that has made all its final calls. A round may list the enabled actions, and a final
@@ -151,6 +171,8 @@ struct UntilChange {
     has_changed: bool,
     /// The deliveries and firings whose other choices have been tried.
     tried: Vec<TransitionKind>,
+    /// The actions with such choices that no round has taken, each with the world after it.
+    branches: VecDeque<(Transition, World)>,
 }
 
 impl UntilChange {
@@ -171,9 +193,14 @@ impl UntilChange {
         };
         let mut alternatives = Vec::new();
         topic.into_iter().for_each(|topic| world.steps_to_settle(topic, &mut alternatives));
-        alternatives.iter().filter(|it| it.kind == action.kind).any(|alternative| {
+        alternatives.into_iter().filter(|it| it.kind == action.kind).any(|alternative| {
             let mut copy = world.clone();
-            self.steps.apply(&mut copy, alternative) || copy.system.clients != self.clients
+            let changes =
+                self.steps.apply(&mut copy, &alternative) || copy.system.clients != self.clients;
+            if self.branches.len() < BRANCHES_MAX {
+                self.branches.push_back((alternative, copy));
+            }
+            changes
         })
     }
 }
@@ -195,6 +222,7 @@ impl Interpreter for UntilChange {
 
     fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
         self.has_changed = self.has_changed || self.may_change(world, action);
+        self.branches.retain(|(untaken, _)| untaken != action);
         let changes_node = self.steps.apply(world, action);
         self.has_changed |= changes_node || world.system.clients != self.clients;
         changes_node
