@@ -15,7 +15,7 @@ use crate::world::Digest;
 
 /// The revision of the world's rules. Increase it when a world gets other states or steps, or when
 /// a state is encoded differently. Checkpoints of format 3 have no revision, which counts as 0.
-const RULES_REVISION: u32 = 4;
+const RULES_REVISION: u32 = 5;
 
 /// The size of the blocks in which the executable is read.
 const BLOCK_BYTES: u64 = 1 << 16;
