@@ -215,3 +215,11 @@ fn a_condition_is_also_evaluated_at_the_times_between_two_events() {
     let trace = owed.simulate(0..1).trace.expect("it fails");
     assert!(AnyScenario::from(owed).replay(&trace).expect("it is a run").violation.is_some());
 }
+
+#[test]
+fn a_panic_of_a_view_is_reported() {
+    let view = |_: &System<'_, Waiter>| -> u8 { panic!("no leader") };
+    let phrases = ["is incomplete", "in a search for livelocks", "no leader"];
+    assert_says(&checked_up_to(&waiter(WaitsFor::Zero).liveness_view(view), 100), &phrases);
+    assert_says(&waiter(WaitsFor::OneStep).liveness_view(view).simulate(0..1), &phrases);
+}

@@ -6,7 +6,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::saved::with_start;
 use crate::trace::{Trace, followed};
 use crate::world::panics::catch;
-use crate::world::{Goal, Instance, Lasso, Recurrence, Transition, World};
+use crate::world::{Finding, Goal, Instance, Lasso, Recurrence, Transition, World};
 
 use super::novelty::Start;
 use super::suspicion::SuspectedLivelock;
@@ -17,6 +17,8 @@ const STARTS_MAX: usize = 64;
 pub(super) enum MissedGoal {
     Violated(Box<Trace>),
     Suspected(SuspectedLivelock),
+    /// The goal or the view has panicked, which has ended the search.
+    Panicked(Finding),
 }
 
 /// How a try searches for a run that misses a goal.
@@ -61,14 +63,15 @@ impl AnyScenario {
             }
             Method::ContinuedWalks => Goal::continue_walks(starts, seed),
         };
-        let mut suspected = None;
+        let (mut suspected, mut panicked) = (None, None);
         for (instance, goal) in &goals {
             match self.missed(&beginnings(instance, steps), *goal, search) {
                 found @ Some(MissedGoal::Violated(_)) => return found,
+                found @ Some(MissedGoal::Panicked(_)) => panicked = panicked.or(found),
                 found => suspected = suspected.or(found),
             }
         }
-        suspected
+        suspected.or(panicked)
     }
 
     fn missed(
@@ -81,7 +84,10 @@ impl AnyScenario {
             Some((worlds.last()?.clone(), catch(|| worlds.iter().fold(goal, Goal::after)).ok()?))
         };
         let starts: Option<Vec<_>> = beginnings.iter().map(start).collect();
-        let (index, lasso) = search(&starts?)?;
+        let (index, lasso) = match catch(|| search(&starts?)) {
+            Ok(found) => found?,
+            Err(panic) => return Some(MissedGoal::Panicked(panic)),
+        };
         let (given, worlds) = &beginnings[index];
         let (lasso, instance) = (lasso.after(&given[1..]), &worlds[0].system.instance);
         let trace = instance.stored_steps(&[&given[..1], &lasso.actions].concat());

@@ -67,6 +67,8 @@ struct Tries<'a> {
     novelty: Option<NoveltySummary>,
     find: Option<Find>,
     suspected_livelock: Option<SuspectedLivelock>,
+    /// The first panic that has ended a search for a missed goal.
+    panic: Option<Finding>,
 }
 
 impl AnyScenario {
@@ -138,6 +140,7 @@ impl<'a> Tries<'a> {
             novelty: None,
             find: None,
             suspected_livelock: None,
+            panic: None,
         }
     }
 
@@ -173,6 +176,9 @@ impl<'a> Tries<'a> {
                 self.seek_missed_goal(work, Method::ContinuedWalks);
             }
             report.seconds += begin.elapsed().as_secs_f64();
+        }
+        if let (Some(panic), None) = (&self.panic, &self.find) {
+            report.notes.push(format!("in a search for livelocks, {}", panic.reason));
         }
         match self.find {
             Some(Find::ByNovelty(found)) => {
@@ -210,6 +216,7 @@ impl<'a> Tries<'a> {
                 let runs = self.suspected_livelock.take().into_iter().chain([run]);
                 self.suspected_livelock = runs.min_by_key(|run| run.trace.len());
             }
+            Some(MissedGoal::Panicked(panic)) => self.panic = self.panic.take().or(Some(panic)),
             None => {}
         }
     }

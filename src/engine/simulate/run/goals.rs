@@ -126,10 +126,17 @@ impl Simulator {
             let before = self.run.log.transitions().take(length);
             let before =
                 Vec::from_iter(before.map(|it| it.moved(&*self.machine, &*self.instance.machine)));
-            if let Ok(refined) = refined_path(&self.instance, &before)
-                && let Some(lasso) =
-                    (Goal { is_open: true, reads_clock: false, ..goal }).missed_near(&refined.world)
-            {
+            let Ok(refined) = refined_path(&self.instance, &before) else { continue };
+            let open = Goal { is_open: true, reads_clock: false, ..goal };
+            let missed = open.missed_near(&refined.world).unwrap_or_else(|panic| {
+                // `check` reports a panic of a goal, but may never evaluate the view.
+                if self.instance.machine.annotations().view.is_some() {
+                    let why = format!("in a search for livelocks, {}", panic.reason);
+                    self.note_undecided(goal, &why);
+                }
+                None
+            });
+            if let Some(lasso) = missed {
                 self.note_missed(goal, &lasso, &refined.world, Some(refined.path.len() - 1));
                 if lasso.is_violation() {
                     self.run.log = self.run.log.transitions().take(length).collect();

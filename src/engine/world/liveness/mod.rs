@@ -24,6 +24,7 @@ pub use lasso::{Lasso, Recurrence};
 use seedbed_support::plural::counted;
 
 use crate::process;
+use crate::world::base::Finding;
 use crate::world::base::panics::catch;
 use crate::world::quiescence::Continuation;
 use crate::world::settings::Ignored;
@@ -64,6 +65,13 @@ pub enum Outlook {
 impl Goal {
     /// Continues a run from its last world on one fair schedule without faults.
     pub(crate) fn outlook(self, last: &World) -> Outlook {
+        catch(|| self.uncaught_outlook(last)).unwrap_or_else(|panic| {
+            Outlook::Suspect(format!("after the end of the run, {}", panic.reason))
+        })
+    }
+
+    /// Like [`Goal::outlook`], but passes on a panic of the goal or the view.
+    fn uncaught_outlook(self, last: &World) -> Outlook {
         let outlook = || match last.continuation(self) {
             Continuation::Holds => Outlook::Reached,
             Continuation::HoldsSoFar => Outlook::HoldsSoFar,
@@ -82,10 +90,9 @@ impl Goal {
         };
         // A goal that has to persist must do so with each choice.
         let outcomes_max = if self.is_persistence { u32::MAX } else { OUTCOMES_MAX };
-        match catch(|| with_choices_up_to(outcomes_max, outlook)) {
-            Ok(Err(Outlook::Missed(_))) => Outlook::Undecided("a step has too many choices"),
-            Ok(Ok(outlook) | Err(outlook)) => outlook,
-            Err(panic) => Outlook::Suspect(format!("after the end of the run, {}", panic.reason)),
+        match with_choices_up_to(outcomes_max, outlook) {
+            Err(Outlook::Missed(_)) => Outlook::Undecided("a step has too many choices"),
+            Ok(outlook) | Err(outlook) => outlook,
         }
     }
 
@@ -107,15 +114,15 @@ impl Goal {
     }
 
     /// Briefly searches the other schedules from a world in which this goal is open. A seed draws
-    /// its choices at random, so all of them count as fair.
-    pub(crate) fn missed_near(self, world: &World) -> Option<Lasso> {
+    /// its choices at random, so all of them count as fair. An error is a panic.
+    pub(crate) fn missed_near(self, world: &World) -> Result<Option<Lasso>, Finding> {
         let instance = &world.system.instance;
         let search = || {
             let mut search = Search::new(instance, Choices::AllFair, 0);
             let search = || search.depth_first(world, self, NEARBY_TRANSITIONS, usize::MAX);
             with_choices_up_to(OUTCOMES_MAX, search).ok()?
         };
-        (self.is_open && instance.has_searchable_schedules()).then(|| catch(search).ok()?)?
+        if self.is_open && instance.has_searchable_schedules() { catch(search) } else { Ok(None) }
     }
 
     /// The violation that a seed finds after a run with this last world.
@@ -125,7 +132,7 @@ impl Goal {
         }
         match self.outlook(last) {
             Outlook::Missed(lasso) if lasso.is_violation() => Some(lasso),
-            _ => self.missed_near(last).filter(Lasso::is_violation),
+            _ => self.missed_near(last).ok()?.filter(Lasso::is_violation),
         }
     }
 
@@ -139,6 +146,9 @@ impl Goal {
 
     /// Searches the runs from some worlds, with faults, for about this many transitions. Each world
     /// comes with its goal. Returns the index of a world, and a run from there.
+    ///
+    /// # Panics
+    /// If the goal or the view does.
     pub fn search(
         starts: &[(World, Goal)],
         seed: u64,
@@ -147,7 +157,7 @@ impl Goal {
         let instance = &starts.first()?.0.system.instance;
         let search =
             || Search::new(instance, Choices::AsDeclared, seed).restarts(starts, transitions);
-        instance.has_searchable_schedules().then(|| catch(search).ok()?)?
+        instance.has_searchable_schedules().then(search)?
     }
 
     /// Has a result like [`Goal::search`], but continues a few random walks in fair rounds, as a
@@ -160,8 +170,8 @@ impl Goal {
             let start = walk % starts.len();
             let (mut world, mut goal) = starts[start].clone();
             search.draw_style();
-            let stem = catch(|| search.walk(&mut world, &mut goal, 8 << walk)).ok()?;
-            match goal.can_follow(instance).then(|| goal.outlook(&world))? {
+            let stem = search.walk(&mut world, &mut goal, 8 << walk);
+            match goal.can_follow(instance).then(|| goal.uncaught_outlook(&world))? {
                 // A violation might need clocks beyond the horizon, where those of a check stop.
                 Outlook::Missed(lasso) if !lasso.is_violation() || !instance.timed() => {
                     Some((start, lasso.after(&stem)))
