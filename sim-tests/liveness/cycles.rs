@@ -81,6 +81,22 @@ fn a_pass_says_if_only_deadlocks_are_ruled_out() {
     }
 }
 
+#[test]
+fn a_pass_of_seeds_says_which_livelocks_it_misses() {
+    let retrying = Scenario::<Retry>::with_config(true).workload(|it| (it.node(), ()));
+    assert_says(&retrying.simulate(0..2), &["holds", "misses a livelock", "`.calls_return()`"]);
+}
+
+#[test]
+fn a_scenario_without_calls_gets_no_advice_on_them() {
+    let members = Scenario::<Member>::new().nodes(2).clocks(Clocks::Perfect).delay(1..=1);
+    let suspicious = members.clone().eventually("suspicion", |it| it.nodes().any(|it| it.suspects));
+    for report in [suspicious.check(), members.simulate(0..2)] {
+        report.assert_holds();
+        assert!(!report.to_string().contains("calls_return"), "{report}");
+    }
+}
+
 /// Two timers with the same period, of which the first also rearms the second.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Watchdog {

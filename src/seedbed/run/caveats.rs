@@ -1,8 +1,10 @@
 //! The notes on what a scenario's own declarations take away from a pass.
 
+use std::sync::Arc;
+
 use crate::check::SearchEvidence;
 use crate::scenario::AnyScenario;
-use crate::world::{CALLS_RETURN, Exclusion, Instance};
+use crate::world::{CALLS_RETURN, Exclusion, Instance, System};
 
 use super::checked_properties::quoted;
 
@@ -35,11 +37,29 @@ pub(crate) fn unchecked_in_replay(world: &Instance) -> Vec<String> {
 /// The note on a pass of a check, if a fair run may still leave a call open for ever.
 pub(super) fn only_deadlocks(instance: &Instance, evidence: &SearchEvidence) -> Option<String> {
     let is_live = instance.liveness().any(|(_, name, _)| name == CALLS_RETURN);
-    (instance.wants_answers() && !is_live && !evidence.has_no_cycle).then(|| {
+    let may_livelock = !is_live && !evidence.has_no_cycle;
+    (instance.wants_answers() && may_livelock && has_calls(instance)).then(|| {
         format!(
             "\"{CALLS_RETURN}\" rules out only deadlocks: `.calls_return()` also checks livelocks"
         )
     })
+}
+
+/// The note on a pass of seeds whose `properties` say that every call returns.
+pub(super) fn livelocks_in_seeds(instance: &Instance, properties: &[&str]) -> Option<String> {
+    (properties.contains(&CALLS_RETURN) && has_calls(instance)).then(|| {
+        format!(
+            "\"{CALLS_RETURN}\" misses a livelock that random runs escape: `check` finds it with \
+             `.calls_return()`"
+        )
+    })
+}
+
+/// Whether a client may ever make a call. A scenario without a workload still has clients.
+fn has_calls(instance: &Instance) -> bool {
+    let system = System::new(Arc::new(instance.clone()), instance.machine());
+    let may_call = |client| system.next_node(client).is_some() || system.workload_chooses(client);
+    instance.has_final_phase() || (0..system.clients.len()).any(may_call)
 }
 
 impl AnyScenario {

@@ -14,7 +14,7 @@ use crate::world::{
 };
 
 use super::agreement::Agreement;
-use super::caveats::checked_until_fault;
+use super::caveats::{checked_until_fault, livelocks_in_seeds};
 use super::checked_properties::checked_properties;
 use super::runner::Runner;
 use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
@@ -138,6 +138,9 @@ impl AnyScenario {
                 }
             }
             report.notes.extend(self.caveats(instance));
+            if report.agreement == Agreement::AsExpected {
+                report.notes.extend(livelocks_in_seeds(instance, &report.properties));
+            }
         }
         for failure in &mut report.violations {
             let log = &mut failure.log;
