@@ -219,6 +219,19 @@ fn reused_identifiers_prove_nothing_about_a_service_that_keeps_them() {
     assert_keeps_identifiers(&checked(insisting(Treats::Recognizes, 2)));
 }
 
+#[test]
+fn copies_are_counted_if_a_condition_depends_on_the_losses() {
+    let lossy = insisting(Treats::Ignores, 0).may_block().losses(1);
+    for (reads_losses, scenario) in [
+        (false, lossy.clone()),
+        (true, lossy.always("no loss before the call", |it| it.left.losses == 1 || it.is_called())),
+    ] {
+        let report = checked(scenario);
+        assert_eq!(report.verdict.word(), "holds", "{report}");
+        assert_eq!(report.liveness.is_some(), reads_losses, "{report}");
+    }
+}
+
 #[track_caller]
 fn assert_keeps_identifiers(report: &CheckReport) {
     assert!(report.to_string().contains("stores or compares request identifiers"), "{report}");
