@@ -67,6 +67,13 @@ impl OutsideFiles {
         }
     }
 
+    /// Notes that the directory at the real path `directory` is opened in order to list it.
+    pub(crate) fn note_listing(&self, directory: &Path) {
+        for (path, is_looked_up) in &mut self.0.borrow_mut().watched {
+            *is_looked_up |= path.parent() == Some(directory);
+        }
+    }
+
     /// The files and directories outside the run's directory that a program has created, written or
     /// removed.
     pub fn written(&self) -> BTreeSet<PathBuf> {

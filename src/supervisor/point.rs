@@ -61,7 +61,7 @@ impl CallKind {
         matches!(self, CallKind::Chmod | CallKind::Chown | CallKind::Touch | CallKind::Setxattr)
     }
 
-    /// Whether a disk error can hit the call.
+    /// Whether a disk error can hit some calls of this kind.
     pub fn can_fail(self) -> bool {
         matches!(self, CallKind::Write | CallKind::Allocate | CallKind::Sync)
     }
@@ -98,6 +98,14 @@ pub struct Point {
     /// The new path of a rename.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
+}
+
+impl Point {
+    /// Whether a disk error can hit the call. None hits a sync of the whole disk, since `sync` has
+    /// no result.
+    pub fn can_fail(&self) -> bool {
+        self.kind.can_fail() && self.path.is_some()
+    }
 }
 
 /// The call in words, such as `rename log.tmp to log`.

@@ -76,6 +76,8 @@ pub struct Injection {
     pub index: usize,
     /// With `ENOSPC`, a write is cut short if it can be, and the next one to its file fails.
     pub error: DiskError,
+    /// Whether no earlier call is like this one.
+    pub is_first: bool,
 }
 
 /// The observer that records the calls on files, and ends a step before each that does not fail.
@@ -97,7 +99,7 @@ impl CallLog {
     }
 
     fn outcome_of(&self, call: &Call) -> Option<Outcome> {
-        let Injection { index, error } = self.injection.filter(|_| call.point.kind.can_fail())?;
+        let Injection { index, error, .. } = self.injection.filter(|_| call.point.can_fail())?;
         let mut short_write = self.short_write.borrow_mut();
         match call.short_length() {
             _ if call.number != index + 1 => {

@@ -179,7 +179,10 @@ impl Test {
             }
         };
         // How far the runs have got before an early end depends on the number of jobs.
-        let coverage = findings.early_end.is_none().then_some(search.coverage);
+        let whole = findings.early_end.is_none().then_some((search.coverage, search.uncovered));
+        let (coverage, uncovered) = whole.unzip();
+        let mut uncovered = uncovered.unwrap_or_default();
+        uncovered.extend(recording.uncovered.iter().cloned());
         caveats.extend(coverage.iter().flat_map(|coverage| coverage.caveats(self)));
         let report = Report {
             points: recording.calls.len(),
@@ -189,7 +192,7 @@ impl Test {
             early_end: findings.early_end,
             coverage,
             caveats,
-            uncovered: recording.uncovered.clone(),
+            uncovered: uncovered.into_iter().collect(),
             page: (!failures.is_empty()).then(|| options.out.join("report.html")),
             failures,
             ..Report::new(self, verdict)

@@ -1,7 +1,13 @@
 //! The promises of a run, and whether they seem to be buffered. A promise that waits in a buffer
 //! reaches the check only after the faults that could break it.
 
+use std::collections::BTreeMap;
+
 use seedbed_supervisor::Output;
+use seedbed_supervisor::point::CallKind;
+
+use super::calls::Call;
+use crate::harness::points::without_numbers;
 
 /// The number of bytes from which one write seems to come from a full buffer. The smallest usual
 /// buffer has 4,096 bytes, and the next line may not have fitted.
@@ -11,10 +17,28 @@ const FULL_BUFFER: usize = 3_500;
 struct Batch {
     lines: usize,
     fills_buffer: bool,
-    /// The number of calls before the batch.
-    calls_before: usize,
-    /// Whether the calls since the last promise are enough for each line to have one of its own.
-    is_late: bool,
+    /// The number of promises up to the end of the batch.
+    end: usize,
+    /// The number of commits that the command seems to have made since its last promise.
+    commits: usize,
+}
+
+impl Batch {
+    /// Whether most lines may have had a commit of their own.
+    fn is_late(&self) -> bool {
+        2 * self.commits > self.lines
+    }
+}
+
+/// How often `calls` repeat one sync, or one other call if they have no sync.
+fn commits_in(calls: &[Call]) -> usize {
+    let has_sync = calls.iter().any(|call| call.point.kind == CallKind::Sync);
+    let mut counts = BTreeMap::new();
+    for Call { point, .. } in calls.iter().filter(|it| !has_sync || it.point.kind == CallKind::Sync)
+    {
+        *counts.entry((point.kind, point.path.as_deref().map(without_numbers))).or_insert(0) += 1;
+    }
+    counts.into_values().max().unwrap_or(0)
 }
 
 /// What a command has printed, and when.
@@ -29,20 +53,20 @@ pub struct Promises {
 }
 
 impl Promises {
-    /// Adds the `output` of a step that has followed so many `calls`.
-    pub fn add(&mut self, output: &Output, calls: usize) {
+    /// Adds the `output` of a step that has followed these `calls`.
+    pub fn add(&mut self, output: &Output, calls: &[Call]) {
         self.is_split |= output.has_unfinished_line && output.point.is_some();
         if output.stdout.is_empty() {
             return;
         }
-        let (first, latest) = self.calls_before.unwrap_or((calls, 0));
-        self.calls_before = Some((first, calls));
+        let (first, latest) = self.calls_before.unwrap_or((calls.len(), 0));
+        self.calls_before = Some((first, calls.len()));
         let bytes: usize = output.stdout.iter().map(|line| line.len() + 1).sum();
         self.batches.extend(output.lines_at_once.map(|lines| Batch {
             lines,
             fills_buffer: bytes >= FULL_BUFFER,
-            calls_before: calls,
-            is_late: calls - latest >= lines,
+            end: self.lines.len() + output.stdout.len(),
+            commits: commits_in(&calls[latest..]),
         }));
         self.lines.extend_from_slice(&output.stdout);
     }
@@ -51,7 +75,7 @@ impl Promises {
     pub fn missing_evidence(&self, calls: usize) -> Option<&'static str> {
         // A command that promises several things at each commit has batches before its last one.
         let is_flushed_at_exit =
-            matches!(&self.batches[..], [only] if only.is_late && only.calls_before == calls);
+            matches!(&self.batches[..], [only] if only.is_late() && only.end == self.lines.len());
         if self.lines.len() > 1 && self.calls_before == Some((calls, calls)) {
             Some(
                 "all promises follow the last point, as if they were buffered: flush each line, or \
@@ -59,7 +83,8 @@ impl Promises {
             )
         } else if self.is_split {
             Some("a promise is not ended at a point: print and flush each one as a whole line")
-        } else if is_flushed_at_exit || self.batches.iter().any(|it| it.is_late && it.fills_buffer)
+        } else if is_flushed_at_exit
+            || self.batches.iter().any(|it| it.is_late() && it.fills_buffer)
         {
             Some("some promises come late and at once, as if they were buffered: flush each line")
         } else {
@@ -69,7 +94,7 @@ impl Promises {
 
     /// The clause that weakens a pass, if some promises may have been buffered.
     pub fn caveat(&self) -> Option<String> {
-        let doubtful = self.batches.iter().filter(|batch| batch.is_late || batch.fills_buffer);
+        let doubtful = self.batches.iter().filter(|batch| batch.commits > 1 || batch.fills_buffer);
         let lines = doubtful.map(|batch| batch.lines).max()?;
         Some(format!("{lines} promises come at once, and may have been buffered"))
     }

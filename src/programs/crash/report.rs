@@ -29,10 +29,10 @@ pub enum EarlyEnd {
 /// What a search has tried besides the points of the command.
 #[derive(Default, Serialize)]
 pub struct Coverage {
-    /// The number of runs with a disk error that were followed to their end.
+    /// The number of runs with a disk error.
     pub disk_errors: usize,
-    /// The number of such runs that have exceeded a limit, or have not reached their error.
-    pub unfinished_disk_errors: usize,
+    /// The number of runs with a disk error, and of crashed recoveries, that have met a limit.
+    pub limited_runs: usize,
     /// The number of states in which the recovery was crashed.
     pub recoveries: usize,
     /// The number of states from which those were chosen.
@@ -45,11 +45,11 @@ pub struct Coverage {
 impl Coverage {
     /// The clauses that say which faults of `test` have not happened.
     pub fn caveats(&self, test: &Test) -> impl Iterator<Item = String> {
-        let runs = counted(self.unfinished_disk_errors, "run");
-        let unfinished = format!("{runs} with a disk error could not be followed to the end");
+        let runs = counted(self.limited_runs, "run");
+        let limited = format!("a limit weakens {runs} with a disk error or in the recovery");
         let no_recovery = "no recovery is crashed, since the check changes no file where it passes";
         let caveats = [
-            (self.unfinished_disk_errors > 0).then_some(unfinished),
+            (self.limited_runs > 0).then_some(limited),
             (test.recoveries > 0 && self.recoveries == 0).then(|| no_recovery.to_owned()),
         ];
         caveats.into_iter().flatten()
@@ -71,6 +71,7 @@ pub struct Report {
     pub verdict: Verdict,
     /// The harshest kind of fault that was tried.
     pub harshest: Fault,
+    pub has_disk_errors: bool,
     /// The number of the command's points.
     pub points: usize,
     /// The number of points that were to be tried.
@@ -100,6 +101,7 @@ impl Report {
             name: test.name.clone(),
             verdict,
             harshest: test.harshest,
+            has_disk_errors: test.has_disk_errors,
             missing_switch: (test.recoveries == 0).then_some(switch),
             points: 0,
             tried_points: 0,
@@ -138,8 +140,12 @@ impl Report {
 
     /// The kinds of fault that were tried, and for a pass the one that was not.
     fn faults(&self) -> String {
-        let errors = self.coverage.as_ref().map(|it| it.disk_errors).filter(|count| *count > 0);
-        let tried = match (self.harshest, errors.map(|count| counted(count, "disk error"))) {
+        let errors = match &self.coverage {
+            Some(Coverage { disk_errors: 0, .. }) => None,
+            Some(coverage) => Some(counted(coverage.disk_errors, "disk error")),
+            None => self.has_disk_errors.then(|| "disk errors".to_owned()),
+        };
+        let tried = match (self.harshest, errors) {
             (Fault::Crash, None) => "only crashes".to_owned(),
             (Fault::Crash, Some(errors)) => format!("crashes and {errors}"),
             (Fault::PowerLoss, None) => "crashes, and power losses under `journaled`".to_owned(),

@@ -26,7 +26,7 @@ const POINTS_LIMIT: usize = 50_000;
 const PROMISES_LIMIT: usize = 100_000;
 /// The number of points after which the size of the folder is measured again.
 const MEASURED_EVERY: usize = 256;
-/// The number of waits in a row after a disk error from which the command is taken to hang.
+/// The number of waits in a row after a disk error at which a run is ended.
 const WAITS_AFTER_ERROR: usize = 2_000;
 
 /// A moment at which a run stands still: at one of its points, or at its end.
@@ -158,7 +158,7 @@ impl Workload<'_> {
         let ending = machine.run((role, given.unwrap_or_default()), devices, &mut |output| {
             let all = log.calls();
             let (calls, next) = all.split_at(all.len() - usize::from(output.point.is_some()));
-            printed.add(output, calls.len());
+            printed.add(output, calls);
             leaves_process = output.has_other_processes;
             let is_after_error = injection.is_some_and(|it| it.index < calls.len());
             waits = if next.is_empty() && is_after_error { waits + 1 } else { 0 };
@@ -179,9 +179,12 @@ impl Workload<'_> {
             let _ = visit(Moment { calls: &calls, call: None, ending, promises, disk, namespace })?;
         }
         scratch::remove(&root);
-        let written = outside.written().into_iter().filter(|path| !path.is_dir());
         Ok(Recording {
-            changed_on_host: written.chain(removed_from_tmp(&calls)).collect(),
+            changed_on_host: outside
+                .written()
+                .into_iter()
+                .chain(removed_from_tmp(&calls))
+                .collect(),
             uncovered: disk.uncovered().into_iter().filter(is_listed).collect(),
             has_overflowed: disk.has_overflowed(),
             mapped: disk.mapped_files(),
@@ -189,7 +192,7 @@ impl Workload<'_> {
             ending,
             calls,
             leaves_process,
-            excess,
+            excess: excess.or_else(|| (waits == WAITS_AFTER_ERROR).then(|| "keeps waiting".into())),
         })
     }
 }
@@ -204,6 +207,12 @@ impl Moment<'_> {
 }
 
 impl Recording {
+    /// Whether a limit has ended the run, or has kept a power loss from undoing its operations.
+    pub fn has_met_limit(&self) -> bool {
+        let is_stopped = self.ending.failure.as_ref().is_some_and(|it| it.is_supervisor_limit());
+        is_stopped || self.excess.is_some() || self.has_overflowed
+    }
+
     /// The indices of all moments, or of a sample if there are more than `most` points. A sample
     /// has the end and the first visits to each distinct point, and fills up at random.
     pub fn moments(&self, most: usize, seed: u64) -> BTreeSet<usize> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_supervisor::disk::digest_of_directory;
+use seedbed_supervisor::disk::{Uncovered, digest_of_directory};
 use seedbed_supervisor::local::times_in_directory;
 use seedbed_support::digest::digest_of;
 use seedbed_support::progress::Progress;
@@ -32,6 +32,8 @@ pub struct Search {
     /// The distinct states of the plain series.
     plain: Vec<Position>,
     pub coverage: Coverage,
+    /// The writes of the runs with disk errors that no fault undoes.
+    pub uncovered: BTreeSet<Uncovered>,
     /// Whether a limit of the disk has kept a power loss from undoing some operation.
     pub has_overflowed: bool,
 }
@@ -49,12 +51,10 @@ impl Search {
             progress.at(done);
             let series = Series::DiskError(injection);
             let Some(run) = self.run_series(collector, series, None)? else { return Ok(()) };
-            let is_stopped = run.ending.failure.is_some_and(|it| it.is_supervisor_limit());
             let has_struck = run.calls.iter().any(|call| call.disk_error.is_some());
-            match has_struck && run.excess.is_none() && !is_stopped {
-                true => self.coverage.disk_errors += 1,
-                false => self.coverage.unfinished_disk_errors += 1,
-            }
+            self.coverage.disk_errors += usize::from(has_struck);
+            self.coverage.limited_runs += usize::from(!has_struck || run.has_met_limit());
+            run.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
         }
         drop(progress);
         if test.recoveries > 0 && !collector.has_ended() {
@@ -66,6 +66,7 @@ impl Search {
                 let series = Series::Recovery(position);
                 let Some(run) = self.run_series(collector, series, None)? else { return Ok(()) };
                 self.coverage.recoveries += 1;
+                self.coverage.limited_runs += usize::from(run.has_met_limit());
                 self.coverage.recovery_points += run.calls.len();
                 self.coverage.tried_recovery_points += run.calls.len().min(RECOVERY_POINTS_MAX);
             }

@@ -18,6 +18,8 @@ use crate::harness::scratch;
 
 /// The number of points after a disk error at which a crash interrupts its handling.
 const POINTS_AFTER_ERROR: usize = 4;
+/// The number of points at which a power loss does so too, after the first of similar errors.
+const POINTS_AFTER_FIRST_ERROR: usize = 20;
 /// The number of moments with new promises after a disk error at which the power is lost.
 const PROMISES_AFTER_ERROR: usize = 2;
 /// The most points at which one recovery is crashed.
@@ -125,11 +127,13 @@ impl States<'_> {
     pub fn injections(&self) -> Vec<Injection> {
         let (calls, mut seen, mut all) = (&self.recording.calls, BTreeSet::new(), Vec::new());
         for (index, (call, key)) in calls.iter().zip(calls::keys(calls)).enumerate() {
-            let (kind, is_tried) = (call.point.kind, self.moments.contains(&index));
-            if self.workload.test.has_disk_errors && kind.can_fail() && is_tried {
-                all.push(Injection { index, error: DiskError::Eio });
-                if kind != CallKind::Sync && (seen.insert(key) || call.short_length().is_some()) {
-                    all.push(Injection { index, error: DiskError::Enospc });
+            let is_tried = self.workload.test.has_disk_errors && self.moments.contains(&index);
+            if is_tried && call.point.can_fail() {
+                let is_first = seen.insert(key);
+                all.push(Injection { index, error: DiskError::Eio, is_first });
+                if call.point.kind != CallKind::Sync && (is_first || call.short_length().is_some())
+                {
+                    all.push(Injection { index, error: DiskError::Enospc, is_first });
                 }
             }
         }
@@ -233,13 +237,14 @@ impl States<'_> {
             let has_promised = promises > earlier_promises;
             points_after += 1;
             promises_after += usize::from(has_promised);
-            let is_decisive =
-                moment.call.is_none() || has_promised && promises_after <= PROMISES_AFTER_ERROR;
-            if !is_decisive && points_after > POINTS_AFTER_ERROR {
+            let loses_power = moment.call.is_none()
+                || has_promised && promises_after <= PROMISES_AFTER_ERROR
+                || injection.is_first && points_after <= POINTS_AFTER_FIRST_ERROR;
+            if !loses_power && points_after > POINTS_AFTER_ERROR {
                 return GO_ON;
             }
             let flow = offer(moment, Fault::Crash, 0, &[moment.disk.crash_image()])?;
-            if flow.is_break() || !is_decisive || fault == Fault::Crash {
+            if flow.is_break() || !loses_power || fault == Fault::Crash {
                 return Ok(flow);
             }
             offer(moment, fault, 0, &moment.disk.few_images(self.seed_at(&moment)))

@@ -217,7 +217,7 @@ impl Test {
             clients: plan.client_nodes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
             aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings))
-                .with_short_writes(self.revision >= Revision::Writeback),
+                .with_linux_errors(self.revision >= Revision::Writeback),
             unhit: Vec::new(),
             undecided: None,
             phase: Phase::Setup,

@@ -300,7 +300,7 @@ impl<'a> Simulation<'a> {
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
             aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings))
-                .with_short_writes(test.revision >= Revision::Writeback),
+                .with_linux_errors(test.revision >= Revision::Writeback),
             next_aimed_index: plan.faults.len(),
             end_of_boot: None,
             undos: Undos::default(),

@@ -9,6 +9,7 @@ use crate::crash::{crash, folder, report};
 pub fn all() -> Vec<Trial> {
     trials![
         each_ignored_error_is_found_and_named,
+        a_power_loss_interrupts_the_handling_of_an_error,
         a_failed_sync_needs_its_write_again,
         a_short_write_leaves_half_a_record,
         a_command_may_abort_hang_or_flood_after_a_disk_error,
@@ -36,6 +37,15 @@ fn each_ignored_error_is_found_and_named() {
     }
     let careful = format!("sh -ec '{}'", steps.join("; "));
     folder.expect(&crash("--points 5", &careful), 0, "4 disk errors");
+    // No program can notice an error of `sync`.
+    folder.expect(&crash("", &careful.replace("sync .", "sync")), 0, "3 disk errors");
+}
+
+fn a_power_loss_interrupts_the_handling_of_an_error() {
+    let command = |retry: &str| format!("sh -c 'sh save right || {{ echo new > m; {retry}; }}'");
+    let text = "1. only after a disk error and a power loss";
+    folder().expect(&crash("", &command("mv m config; sync config")), 1, text);
+    folder().expect(&crash("", &command("sync m; mv m config")), 0, "no failure");
 }
 
 fn a_failed_sync_needs_its_write_again() {
@@ -69,11 +79,8 @@ fn a_command_may_abort_hang_or_flood_after_a_disk_error() {
     for (reaction, text) in [
         ("kill -ABRT $$", "4 disk errors"),
         ("sleep infinity", "4 disk errors"),
-        ("tail -f ---disable-inotify -n 0 check", "4 disk errors"),
-        (
-            "sh save right; for n in 1 2; do seq 60000; sleep 1; done",
-            "but 4 runs with a disk error",
-        ),
+        ("tail -f ---disable-inotify -n 0 check", "but a limit weakens 4 runs"),
+        ("sh save right; for n in 1 2; do seq 60000; sleep 1; done", "but a limit weakens 4 runs"),
     ] {
         let command = format!("sh -c 'sh save right || {{ {reaction}; }}'");
         folder().expect(&crash("", &command), 0, text);

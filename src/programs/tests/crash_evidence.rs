@@ -24,6 +24,7 @@ fn a_check_that_reads_outside_the_folder_is_incomplete() {
         ("echo a > $f", "grep -q a $f", 3),
         ("echo a > $f.new; mv $f.new $f", "read line < $f", 3),
         (": > $f", "test -e $f", 3),
+        (": > $f", "ls ${f%/*} | grep file", 3),
         ("rm -f $f", "test ! -e $f", 3),
         ("echo a >> $f", "echo b >> $f", 0),
         ("cat $f >&2", "cat $f", 0),
@@ -71,6 +72,8 @@ fn promises_that_are_partly_buffered_are_noticed() {
         (r#"sh add 1 "%s%.0s\n"; sh add "2 3 4" "%s%.0s\n" | sort"#, 3, "come late and at once"),
         (r#"for n in 1 2; do sh add "1 2" "%-2047s%.0s\n" | sort; done"#, 3, "late and at once"),
         (r#"for n in 1 2; do sh add "1 2" "%s%.0s\n" | sort; done"#, 0, "but 2 promises come at"),
+        (r#"sh add "2 3 4" "%s%.0s\n" | sort; : > clean"#, 3, "come late and at once"),
+        (r#"sh add 1 "%s%.0s\n"; sync log; sh add 2 "%s\n%s\n""#, 0, "at 4 points (only"),
         (r#": > log; sh add 1 "%s%.0s\n"; sh add "2 3" "%s\n%s\n""#, 0, "at 4 points (only"),
     ] {
         folder.expect(&crash(check, &format!("sh -c '{script}'")), status, text);

@@ -136,7 +136,7 @@ impl Disk {
         self.recorder().images_to_try(seed)
     }
 
-    /// A few images of a power loss: one that loses all, a random one, and those that lack only
+    /// A few images of a power loss: the extreme ones, a random one, and those that lack only
     /// what failed syncs have lost, or a part of that.
     pub fn few_images(&self, seed: u64) -> Vec<Image> {
         self.recorder().few_images(seed)

@@ -129,11 +129,7 @@ impl Writeback {
     /// The outcomes that a search tries, besides keeping all. `seed` decides some of them.
     pub fn to_try(&self, seed: u64) -> Vec<Vec<CrashOutcome>> {
         let (mut rng, operations) = (SeededRng::new(seed), &self.operations);
-        let mut all = vec![
-            self.prefix(0),
-            self.outcomes(&|at| kept_if(operations[at].is_metadata()), &mut |_, _| 0),
-            self.outcomes(&|_| Metadata::Lost, &mut |_, _| usize::MAX),
-        ];
+        let mut all = Vec::from(self.extremes());
         let unsynced = (0..operations.len()).filter(|at| !operations[*at].is_durable);
         let singled_out = rng.singled_out(unsynced.collect());
         for &index in &singled_out {
@@ -145,8 +141,17 @@ impl Writeback {
         all
     }
 
+    /// The outcomes that keep nothing, only metadata, and only data.
+    pub fn extremes(&self) -> [Vec<CrashOutcome>; 3] {
+        [
+            self.prefix(0),
+            self.outcomes(&|at| kept_if(self.operations[at].is_metadata()), &mut |_, _| 0),
+            self.outcomes(&|_| Metadata::Lost, &mut |_, _| usize::MAX),
+        ]
+    }
+
     /// Keeps the operations before the index `end`.
-    pub fn prefix(&self, end: usize) -> Vec<CrashOutcome> {
+    fn prefix(&self, end: usize) -> Vec<CrashOutcome> {
         self.outcomes(&|at| kept_if(at < end), &mut |_, _| end)
     }
 

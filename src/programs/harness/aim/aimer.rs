@@ -51,8 +51,9 @@ struct State {
     pending: Vec<AimedFault>,
     struck: Vec<AimedFault>,
     strikes: Vec<Strike>,
-    /// Whether a full disk cuts a write short, before it fails the next one.
-    has_short_writes: bool,
+    /// Whether disk errors are as on Linux: a full disk first cuts a write short, and
+    /// `sync` never fails.
+    has_linux_errors: bool,
     nodes: BTreeMap<usize, Node>,
     /// The kind and the period of each fault that an aimed one must not overlap.
     busy: Vec<(Nemesis, Range<Time>)>,
@@ -66,6 +67,10 @@ struct State {
 }
 
 impl State {
+    fn can_fail(&self, call: &Point) -> bool {
+        if self.has_linux_errors { call.can_fail() } else { call.kind.can_fail() }
+    }
+
     /// The stage in which the node `index` makes `call`.
     fn stage_of(&mut self, index: usize, call: &Point) -> Stage {
         let node = self.nodes.entry(index).or_default();
@@ -85,7 +90,7 @@ impl State {
         // A client may rely on its server until the load begins.
         let is_possible = self.is_open
             && self.origin.is_none_or(|origin| origin <= self.now)
-            && (kind != Nemesis::DiskError || call.kind.can_fail() && self.origin.is_some());
+            && (kind != Nemesis::DiskError || self.can_fail(call) && self.origin.is_some());
         let others = self.busy.iter().filter(|(of, period)| *of == kind && self.now < period.end);
         let end_of_load = self.origin.map_or(Time::MAX, |origin| origin + self.scope.duration);
         let limit = others.map(|(_, period)| period.start).fold(end_of_load, Time::min);
@@ -167,7 +172,7 @@ impl State {
     ) -> Decision {
         let stage = self.stage_of(node, call);
         let point = self.nodes.entry(node).or_default().context.point_of(stage, call);
-        let key = point.key();
+        let (key, can_fail) = (point.key(), self.can_fail(call));
         let choice = if self.scope.spared.iter().any(|pattern| pattern.matches(&key)) {
             self.reached.spared.insert(key.clone());
             None
@@ -182,7 +187,7 @@ impl State {
         state.visits.entry(key).or_default().push(self.now);
         let retried = state.short_write.take_if(|(write, _)| write == call);
         if let Some(Effect::DiskError { error: DiskError::Enospc, .. }) = effect
-            && let Some(strike) = self.strikes.last_mut().filter(|_| self.has_short_writes)
+            && let Some(strike) = self.strikes.last_mut().filter(|_| self.has_linux_errors)
             && let Some(length) = extent().and_then(|extent| extent.short_length)
         {
             strike.hit.short_write = Some(length);
@@ -192,7 +197,7 @@ impl State {
         match (effect, state.lasting_error.filter(|(_, end)| self.now < *end)) {
             (Some(Effect::Crash | Effect::PowerLoss), _) => Decision::Stop,
             (Some(Effect::DiskError { error, .. }), _) => Decision::Fail(error),
-            (None, Some((error, _))) if call.kind.can_fail() => Decision::Fail(error),
+            (None, Some((error, _))) if can_fail => Decision::Fail(error),
             (None, _) if retried.is_some_and(|(_, end)| self.now < end) => {
                 Decision::Fail(DiskError::Enospc)
             }
@@ -232,7 +237,7 @@ impl Aimer {
             pending: aims.faults.clone(),
             struck: Vec::new(),
             strikes: Vec::new(),
-            has_short_writes: false,
+            has_linux_errors: false,
             nodes: BTreeMap::new(),
             busy: Vec::new(),
             origin: None,
@@ -242,10 +247,11 @@ impl Aimer {
         }))))
     }
 
-    /// Sets whether a full disk cuts a write short, before it fails the next one.
+    /// Sets whether disk errors are as on Linux: a full disk first cuts a write short, and
+    /// `sync` never fails.
     #[must_use]
-    pub fn with_short_writes(self, has_short_writes: bool) -> Aimer {
-        self.update(|state| state.has_short_writes = has_short_writes);
+    pub fn with_linux_errors(self, has_linux_errors: bool) -> Aimer {
+        self.update(|state| state.has_linux_errors = has_linux_errors);
         self
     }
 
@@ -261,6 +267,7 @@ impl Aimer {
         let State { nodes, draw, .. } = &mut *shared.borrow_mut();
         let own = nodes.entry(node).or_default();
         (own.starts, own.context, own.recovered) = (own.starts + 1, Context::default(), None);
+        own.short_write = None;
         draw.iter_mut().filter(|_| own.starts > 1).for_each(|draw| draw.note_restart(node));
         Some(Rc::new(NodeObserver { state: Rc::clone(shared), node }))
     }
@@ -300,12 +307,13 @@ impl Aimer {
     /// The faults that have struck, with which a plan repeats the run, and the points of the run.
     pub fn finish(&self) -> (Aims, Reached) {
         let Some(state) = &self.0 else { return Default::default() };
-        let State { scope, struck, nodes, reached, origin, .. } = &*state.borrow();
+        let state = state.borrow();
+        let State { scope, struck, nodes, reached, origin, .. } = &*state;
         let end = origin.map_or(Time::MAX, |origin| origin + scope.duration);
         let only_errors = !scope.settings.nemesis.iter().any(|kind| kind.kills());
         let visits = nodes.values().flat_map(|node| &node.visits).filter(|(key, times)| {
             let can_be_hit =
-                !only_errors || key.call.kind.can_fail() && key.stage != Stage::FirstBoot;
+                !only_errors || state.can_fail(&key.call) && key.stage != Stage::FirstBoot;
             times[0] < end
                 && can_be_hit
                 && !reached.hit.contains(key)

@@ -120,9 +120,10 @@ impl Log {
         self.image_with(&Unsynced::default(), Vec::new())
     }
 
-    /// The image of a power loss that undoes all unsynced operations.
-    pub fn synced_image(&self) -> Image {
-        self.image_with(&self.unsynced(), self.writeback().prefix(0))
+    /// The images of the power losses that keep nothing, only metadata, and only data.
+    pub fn extreme_images(&self) -> [Image; 3] {
+        let unsynced = self.unsynced();
+        self.writeback().extremes().map(|outcomes| self.image_with(&unsynced, outcomes))
     }
 
     /// The images of a kill after the first page of the last operation, and before its last page,

@@ -132,13 +132,11 @@ impl Recorder {
     pub fn few_images(&mut self, seed: u64) -> Vec<Image> {
         self.log_mapped_writes(Scope::All);
         let mut rng = SeededRng::new(seed);
-        let images = [
-            self.with_evictions(self.log.crash_image(), &mut || true),
-            self.with_evictions(self.log.crash_image(), &mut || rng.flip()),
-            self.with_evictions(self.log.synced_image(), &mut || true),
-            self.with_evictions(self.log.image(seed), &mut || true),
-        ];
-        images.into_iter().filter(|image| !image.lost.is_empty()).collect()
+        let others = [self.log.crash_image(), self.log.image(seed)];
+        let images = self.log.extreme_images().into_iter().chain(others);
+        let images = images.map(|image| self.with_evictions(image, &mut || true));
+        let partial = self.with_evictions(self.log.crash_image(), &mut || rng.flip());
+        images.chain([partial]).filter(|image| !image.lost.is_empty()).collect()
     }
 
     /// `image`, without those pages of failed syncs for which `is_evicted` says so.

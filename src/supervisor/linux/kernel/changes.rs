@@ -96,8 +96,13 @@ fn looked_up(call: &Syscall) -> Option<PathBuf> {
 
 impl Kernel {
     fn note_lookup(&self, call: &Syscall) {
-        if let Some(outside) = self.devices.outside.as_ref().filter(|it| it.is_watching()) {
-            looked_up(call).inspect(|real| outside.note_lookup(real));
+        if let Some(outside) = self.devices.outside.as_ref().filter(|it| it.is_watching())
+            && let Some(real) = looked_up(call)
+        {
+            outside.note_lookup(&real);
+            if matches!(call.number(), SYS_open | SYS_openat) {
+                outside.note_listing(&real);
+            }
         }
     }
 
