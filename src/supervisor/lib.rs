@@ -24,7 +24,7 @@
 //!   neither input nor output: 1 to 50 ms. Input ends the pause.
 //! - **A thread that spins** in a cycle of up to 4,096 instructions, after which its registers and
 //!   memory are the same again, waits until that memory changes or it gets a signal. Noticing a
-//!   spin takes 1 to 20 ms of real time, but the thread always stops at the same point.
+//!   spin takes 1 to 20 ms on an idle host, but the thread always stops at the same point.
 //! - **The machine** of a [`Process`] has no network. The only sockets are those of `socketpair`.
 //!   The servers of `seedbed test cluster.toml` get virtual TCP and UDP, their own `/tmp`, `/proc`
 //!   and `/sys`, and files whose metadata repeat.

@@ -17,6 +17,9 @@ use crate::{Failure, Launch, Output, Switch};
 
 /// The time between two checks of a long step.
 const INTERVAL: Duration = Duration::from_millis(10);
+/// The time between two checks while the program gets little CPU time, as on a busy host. A check
+/// reads `/proc`, so at a fixed rate a run would cost more the longer it waits for a processor.
+const INTERVAL_MAX: Duration = Duration::from_millis(80);
 /// The interval at which the watchdog looks at the running thread, once the program has spun.
 const SPIN_INTERVAL: Duration = Duration::from_micros(400);
 /// The total real time of steps after which memory is checked at the end of a step.
@@ -50,20 +53,23 @@ impl WatchdogHandle {
     /// `None` if the sender is gone.
     pub fn until_received<T>(&self, receiver: &Receiver<T>) -> Option<T> {
         let mut checked = Instant::now();
-        let mut interval = INTERVAL;
+        let (mut interval, mut check_interval) = (INTERVAL, INTERVAL);
         loop {
             match receiver.recv_timeout(interval) {
                 Err(RecvTimeoutError::Timeout) => {}
                 result => return result.ok(),
             }
             let Some(watchdog) = &*lock(&self.0) else { continue };
-            if checked.elapsed() >= INTERVAL {
+            if checked.elapsed() >= check_interval {
                 checked = Instant::now();
-                watchdog.check();
+                check_interval = watchdog.check(check_interval);
             }
             watchdog.shared_state.interrupt();
-            interval =
-                if watchdog.shared_state.has_spun.load(Relaxed) { SPIN_INTERVAL } else { INTERVAL };
+            interval = if watchdog.shared_state.has_spun.load(Relaxed) {
+                SPIN_INTERVAL
+            } else {
+                check_interval
+            };
         }
     }
 }
@@ -243,28 +249,38 @@ impl Watchdog {
         }
     }
 
-    fn check(&self) {
+    /// Enforces the limits, one `interval` after the last check. Returns the next interval, in
+    /// which the program should get about `INTERVAL` of CPU time.
+    fn check(&self, interval: Duration) -> Duration {
         let mut step = lock(&self.step);
         if step.began.elapsed() < INTERVAL / 2 {
-            return;
+            return interval;
         }
+        let computed_before = step.cpu_times.is_some().then_some(step.computed);
         if step.exceeded.is_none() {
-            step.exceeded = self.exceeded_limit(&mut step);
+            step.exceeded = self.exceeded_limit(&mut step, interval);
         }
         if step.exceeded.is_some() {
             self.shared_state.kill();
         }
         self.shared_state.release_zombies();
+        match computed_before.map(|before| step.computed - before) {
+            Some(computed) if computed < INTERVAL / 2 => (interval * 2).min(INTERVAL_MAX),
+            Some(computed) if computed > INTERVAL => {
+                interval.mul_f64(INTERVAL.div_duration_f64(computed)).max(INTERVAL)
+            }
+            _ => interval,
+        }
     }
 
-    fn exceeded_limit(&self, step: &mut Step) -> Option<Failure> {
+    fn exceeded_limit(&self, step: &mut Step, interval: Duration) -> Option<Failure> {
         let times = self.shared_state.cpu_times();
         if let Some(before) = &step.cpu_times {
             for (clock, time) in &times {
                 step.computed += time.saturating_sub(*before.get(clock).unwrap_or(&Duration::ZERO));
             }
             let is_blocked = *before == times && self.shared_state.is_asleep();
-            step.blocked = if is_blocked { step.blocked + INTERVAL } else { Duration::ZERO };
+            step.blocked = if is_blocked { step.blocked + interval } else { Duration::ZERO };
         }
         step.cpu_times = Some(times);
         if step.computed > step.cpu_max / 8 {
