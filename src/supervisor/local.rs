@@ -4,6 +4,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -58,6 +59,63 @@ impl Tracer {
     /// first step.
     pub fn spawn_with(&self, launch: &Launch, devices: Devices) -> io::Result<LocalProcess> {
         self.0.spawn(launch, devices).map(LocalProcess)
+    }
+
+    /// Loads a program like `spawn_with`, gives it the standard input of `inputs`, and records what
+    /// it reads. It may be a clone of one of the `zygotes`, and may add one. The run is the same,
+    /// but the start that a clone leaves out counts towards no limit on CPU time.
+    ///
+    /// The machine must be new, and have its private files in the directory of `inputs`.
+    pub fn spawn_recorded(
+        &self,
+        launch: &Launch,
+        devices: Devices,
+        inputs: &Inputs,
+        zygotes: &mut Zygotes,
+    ) -> io::Result<LocalProcess> {
+        self.0.spawn_recorded(launch, devices, &inputs.0, &mut zygotes.0).map(LocalProcess)
+    }
+}
+
+/// The files and the standard input with which one run starts, and what it has read of them.
+pub struct Inputs(Rc<platform::Inputs>);
+
+impl Inputs {
+    /// The inputs of a run whose machine has the files that are in `directory` now, and which gets
+    /// these `lines`.
+    pub fn new(directory: &Path, lines: &[String]) -> io::Result<Inputs> {
+        platform::Inputs::new(directory, lines).map(|inputs| Inputs(inputs.into()))
+    }
+}
+
+/// Stopped copies of a program that has begun to run, from which later runs are cloned.
+///
+/// All these runs must have one tracer, and differ only in their [`Inputs`] and in the directory of
+/// their machine. So they have the same seed, and the same first step.
+#[derive(Default)]
+pub struct Zygotes(platform::Zygotes);
+
+impl Zygotes {
+    /// The number of runs that have started as clones.
+    pub fn clones(&self) -> usize {
+        self.0.clones
+    }
+}
+
+/// What some runs have read that have passed. They must differ only in their [`Inputs`].
+#[derive(Default)]
+pub struct Passes(platform::Passes);
+
+impl Passes {
+    /// Whether a run with `inputs` would read the same as one of these runs, and so pass too.
+    pub fn contains(&self, inputs: &Inputs) -> bool {
+        self.0.contains(&inputs.0)
+    }
+
+    /// Adds the finished run that had `inputs`, unless it may have read something that is not
+    /// recorded, or has named a file of the host for a change.
+    pub fn insert(&mut self, inputs: &Inputs) {
+        self.0.insert(&inputs.0);
     }
 }
 

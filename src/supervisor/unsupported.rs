@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::mpsc::Receiver;
 
 use crate::devices::Devices;
@@ -23,6 +24,16 @@ pub(crate) enum Tracer {}
 impl Tracer {
     pub fn new(_: WatchdogHandle) -> io::Result<Self> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the supervisor needs Linux on x86-64"))
+    }
+
+    pub fn spawn_recorded(
+        &self,
+        _: &Launch,
+        _: Devices,
+        _: &Rc<Inputs>,
+        _: &mut Zygotes,
+    ) -> io::Result<Supervisor> {
+        match *self {}
     }
 
     pub fn spawn(&self, _: &Launch, _: Devices) -> io::Result<Supervisor> {
@@ -72,6 +83,33 @@ impl Coverage {
     pub fn sites(&self) -> Vec<Site> {
         Vec::new()
     }
+}
+
+/// A stand-in for the inputs of a run. It has no values, since `Inputs::new` always fails.
+pub(crate) enum Inputs {}
+
+impl Inputs {
+    pub fn new(_: &Path, _: &[String]) -> io::Result<Self> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+/// A stand-in for the runs that have passed, of which there are none.
+#[derive(Default)]
+pub(crate) struct Passes(());
+
+impl Passes {
+    pub fn contains(&self, _: &Inputs) -> bool {
+        false
+    }
+
+    pub fn insert(&mut self, _: &Inputs) {}
+}
+
+/// A stand-in for a program's zygotes, of which there are none.
+#[derive(Default)]
+pub(crate) struct Zygotes {
+    pub clones: usize,
 }
 
 /// Accepts every name of a signal, since none is ever sent.

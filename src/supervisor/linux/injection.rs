@@ -7,6 +7,7 @@ use nix::Result;
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
+use nix::unistd::Pid;
 use zerocopy::{Immutable, IntoBytes};
 
 use super::abi::Rlimit;
@@ -18,8 +19,10 @@ const SYSCALL_INSTRUCTION: i64 = 0x050f;
 const CODE_SEGMENT_64_BITS: u64 = 0x33;
 /// The `si_code` of a seccomp stop, which is also its wait status without the lowest byte.
 const SECCOMP_STOP: i32 = libc::SIGTRAP | libc::PTRACE_EVENT_SECCOMP << 8;
+/// The events at which a thread stops within a `clone`.
+const CLONE_EVENTS: [i32; 2] = [libc::PTRACE_EVENT_CLONE, libc::PTRACE_EVENT_FORK];
 /// The number that makes Linux skip a system call.
-const NO_CALL: u64 = u64::MAX;
+pub(super) const NO_CALL: u64 = u64::MAX;
 
 /// Makes the system call `number` in a process that has not yet run its first instruction.
 pub(super) fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> Result<u64> {
@@ -59,6 +62,8 @@ pub(super) fn with_scratch<T>(tracee: Tracee, work: impl FnOnce(u64) -> Result<T
 ///
 /// The loop makes a call that is always trapped. At each such stop the tracer takes the result of
 /// the last call, and puts the next one in its place. So an injected call costs one stop.
+/// A clone of an injector reuses the part of the buffer that is unused so far.
+#[derive(Clone)]
 pub(super) struct Injector {
     pub tracee: Tracee,
     /// The registers with which the thread enters the loop.
@@ -80,6 +85,7 @@ impl Injector {
                 Ok(status) if status >> 8 == SECCOMP_STOP => return Ok(()),
                 // The watchdog has sent this signal just before the last stop.
                 Ok(status) if libc::WIFSTOPPED(status) && status >> 8 == libc::SIGSTOP => {}
+                Ok(status) if CLONE_EVENTS.contains(&(status >> 16)) => {}
                 _ => {
                     let remedy = "If the program has a seccomp filter of its own, turn that off, \
                                   or start the container with `--cap-add SYS_PTRACE`";
@@ -95,6 +101,24 @@ impl Injector {
         self.set_call(number as u64, arguments)?;
         self.run_to_trap()?;
         checked(ptrace::getregs(self.tracee.0)?.rbx.cast_signed()).map(i64::cast_unsigned)
+    }
+
+    /// Creates a thread or a process with these `flags` of `clone`. It is in the same loop, and
+    /// blocks all signals.
+    pub fn clone_task(&self, flags: i32) -> Result<Injector> {
+        let id = self.call(libc::SYS_clone, &[(flags | libc::CLONE_PARENT) as u64, 0, 0, 0, 0])?;
+        let child = Injector { tracee: Tracee(Pid::from_raw(id as i32)), ..self.clone() };
+        sys::wait_for(child.tracee.0)?;
+        child.run_to_trap().map(|()| child)
+    }
+
+    /// Kills and reaps the thread's process, which must have no other thread.
+    pub fn kill(&self) {
+        // The id of a process that has been reaped may belong to another one.
+        if ptrace::getregs(self.tracee.0).is_ok() {
+            let _ = sys::send_signal(self.tracee.0, None, libc::SIGKILL);
+            let _ = sys::wait_for(self.tracee.0);
+        }
     }
 
     /// Makes a system call that needs one descriptor for the tracer. That descriptor does not count
@@ -133,6 +157,11 @@ fn mask_of_wait(tracee: Tracee, registers: &user_regs_struct) -> Option<u64> {
     is_wait.then(|| ProcFile::read(tracee.0, "status").number("SigBlk", 16))?
 }
 
+/// Whether `tracee` has stopped at the entry into a trapped system call.
+pub(super) fn is_at_entry(tracee: Tracee) -> Result<bool> {
+    Ok(ptrace::getsiginfo(tracee.0)?.si_code == SECCOMP_STOP)
+}
+
 /// Lets `work` make system calls in the stopped thread `tracee`, whose process has the shared
 /// memory at the address `shared`. Afterwards the thread has its registers and its signal mask
 /// again, and is at the entry into its own call if it was before.
@@ -142,7 +171,7 @@ pub(super) fn with_thread<T>(
     work: impl FnOnce(&mut Injector) -> Result<T>,
 ) -> Result<T> {
     let saved = ptrace::getregs(tracee.0)?;
-    let is_at_entry = ptrace::getsiginfo(tracee.0)?.si_code == SECCOMP_STOP;
+    let is_at_entry = is_at_entry(tracee)?;
     let mask_of_wait = if is_at_entry { None } else { mask_of_wait(tracee, &saved) };
     let mask = sys::swap_signal_mask(tracee.0, u64::MAX)?;
     let mut injector = Injector {

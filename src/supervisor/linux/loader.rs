@@ -22,6 +22,8 @@ use crate::Rules;
 
 /// A free address from which jumps reach an executable that is not position-independent.
 const LOW_ADDRESS: u64 = 0x10_0000;
+/// The message of a seccomp stop that only the filter of [`install_marked_traps`] has caused.
+pub(super) const MARK: u32 = 1;
 const MOVE_TO_RAX: [u8; 2] = [0x48, 0xb8];
 const JUMP_TO_RAX: [u8; 2] = [0xff, 0xe0];
 
@@ -67,6 +69,16 @@ pub(super) fn install_traps(
     let filter = compile(trapped)?;
     let header = scratch(tracee, size_of::<SockFprog>() + size_of_val(&filter[..]))?;
     Ok(install_filter(tracee, &filter, header)?)
+}
+
+/// Installs a filter for the `trapped` calls whose stops have the message [`MARK`]. It must precede
+/// the other filters, since Linux reports the message of the latest one that traps a call.
+pub(super) fn install_marked_traps(tracee: Tracee, trapped: Trapped) -> io::Result<()> {
+    let mut filter = seccomp::short_filter(trapped)?;
+    let returns = filter.iter_mut().filter(|it| u32::from(it.code) == libc::BPF_RET);
+    returns.filter(|it| it.k == libc::SECCOMP_RET_TRACE).for_each(|stop| stop.k |= MARK);
+    assert!(size_of::<SockFprog>() + size_of_val(&filter[..]) <= PAGE, "the filter is too long");
+    Ok(with_scratch(tracee, |page| install_filter(tracee, &filter, page))?)
 }
 
 /// Gives the process of `tracee` a descriptor of the `shared` memory, and returns its number.

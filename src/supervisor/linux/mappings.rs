@@ -19,7 +19,7 @@ pub(super) struct Region {
 }
 
 impl Region {
-    fn parse(line: &str) -> Option<Region> {
+    pub fn parse(line: &str) -> Option<Region> {
         let number = |text| u64::from_str_radix(text, 16).ok();
         let [range, access, offset, _, _, name] = Vec::from_iter(line.splitn(6, ' '))[..] else {
             return None;

@@ -16,6 +16,7 @@ mod descriptor_passing;
 mod file_cache;
 mod initial_stack;
 mod injection;
+mod inputs;
 mod instruction;
 mod kernel;
 mod layout;
@@ -32,6 +33,7 @@ mod sys;
 mod tracee;
 mod tracer_error;
 mod watchdog;
+mod zygotes;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -48,11 +50,13 @@ use crate::time::Time;
 use crate::{Failure, Launch, Output, Preemption};
 use affinity::Affinity;
 pub(crate) use coverage::Coverage;
+pub(crate) use inputs::{Inputs, Passes};
 pub(crate) use kernel::page as syscall_page;
 use kernel::{Kernel, Step};
 use tracer_error::{TracerResult, checked_start};
 use watchdog::Watchdog;
 pub(crate) use watchdog::WatchdogHandle;
+pub(crate) use zygotes::Zygotes;
 
 /// The state of a tracer thread, which the programs that it supervises share.
 #[derive(Clone)]
@@ -74,15 +78,29 @@ impl Tracer {
     }
 
     pub fn spawn(&self, launch: &Launch, devices: Devices) -> io::Result<Supervisor> {
-        let kernel = checked_start(|| Kernel::start(launch, devices))?;
+        let kernel = checked_start(|| Kernel::start(launch, devices, None))?;
+        Ok(self.supervise(launch, kernel))
+    }
+
+    pub fn spawn_recorded(
+        &self,
+        launch: &Launch,
+        devices: Devices,
+        inputs: &Rc<Inputs>,
+        zygotes: &mut Zygotes,
+    ) -> io::Result<Supervisor> {
+        Ok(self.supervise(launch, zygotes.start(launch, devices, inputs)?))
+    }
+
+    fn supervise(&self, launch: &Launch, kernel: Kernel) -> Supervisor {
         let watchdog = Arc::new(Watchdog::new(launch, kernel.shared_state()));
-        Ok(Supervisor {
+        Supervisor {
             tracer: self.clone(),
             kernel: Ok(kernel),
             watchdog,
             clock_offset: Time::ZERO,
             cpu_max: launch.cpu_max,
-        })
+        }
     }
 }
 

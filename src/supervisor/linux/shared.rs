@@ -58,6 +58,12 @@ impl Shared {
         self.words.get()[array as usize + index].store(value, Relaxed);
     }
 
+    /// A copy of the code and the words.
+    pub fn contents(&self) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; Self::SIZE];
+        self.file.read_exact_at(&mut bytes, 0).map(|()| bytes)
+    }
+
     pub fn write_code(&self, offset: usize, code: &[u8]) -> io::Result<()> {
         self.file.write_all_at(code, offset as u64)
     }

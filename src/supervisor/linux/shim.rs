@@ -61,7 +61,7 @@ pub(super) struct Served {
 pub(super) struct Shim {
     shared: Rc<Shared>,
     /// The code of each stub, up to its jump to the shim. All processes share the stubs.
-    stubs: Vec<Vec<u8>>,
+    pub stubs: Vec<Vec<u8>>,
     /// The number of calls in the current fast-path budget; 0 if there is no budget.
     calls_allowed: u32,
     /// The number of sleeps in the current fast-path budget.

@@ -274,6 +274,29 @@ pub(super) fn swap_signal_mask(thread: Pid, mask: u64) -> Result<u64> {
     Ok(old)
 }
 
+/// Makes the `request` to get or set the `xsave` area of a stopped tracee, and returns its size.
+fn transfer_xsave_area(request: ptrace::Request, thread: Pid, area: &mut [u8]) -> Result<usize> {
+    const NT_X86_XSTATE: usize = 0x202;
+    let mut buffer = libc::iovec { iov_base: area.as_mut_ptr().cast(), iov_len: area.len() };
+    // SAFETY: `buffer` describes memory that is valid for reading and writing.
+    Errno::result(unsafe {
+        libc::ptrace(request as _, thread.as_raw(), NT_X86_XSTATE, &raw mut buffer)
+    })?;
+    Ok(buffer.iov_len)
+}
+
+/// The floating-point and vector registers of a stopped tracee.
+pub(super) fn vector_registers(thread: Pid) -> Result<Vec<u8>> {
+    let mut area = vec![0; 4 * PAGE];
+    let size = transfer_xsave_area(ptrace::Request::PTRACE_GETREGSET, thread, &mut area)?;
+    area.truncate(size);
+    Ok(area)
+}
+
+pub(super) fn set_vector_registers(thread: Pid, area: &[u8]) -> Result<()> {
+    transfer_xsave_area(ptrace::Request::PTRACE_SETREGSET, thread, &mut area.to_vec()).map(drop)
+}
+
 /// Removes an object of System V's IPC. A segment goes as soon as no process has it attached.
 pub(super) fn remove_ipc_object(kind: IpcKind, id: i32) {
     let remove = || {

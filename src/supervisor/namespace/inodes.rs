@@ -42,7 +42,7 @@ struct Record {
 }
 
 /// The virtual metadata of a machine's files.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Inodes {
     records: BTreeMap<Identity, Record>,
     /// The number of inode numbers that have been given out.
@@ -56,6 +56,25 @@ impl Inodes {
             self.numbered += 1;
             FIRST_NUMBER + self.numbered
         })
+    }
+
+    pub fn has_number(&self, file: Identity) -> bool {
+        self.records.get(&file).is_some_and(|record| record.number.is_some())
+    }
+
+    /// Gives the host's files the numbers that they have on the `other` machine, and goes on with
+    /// that machine's next number.
+    pub fn continue_numbering(&mut self, other: &Inodes) {
+        self.numbered = other.numbered;
+        for (file, record) in other.records.iter().filter(|(_, record)| record.times.is_none()) {
+            self.records.entry(*file).or_insert(*record);
+        }
+    }
+
+    /// Gives `file` the number that `original` has on the `other` machine.
+    pub fn copy_number(&mut self, file: Identity, other: &Inodes, original: Identity) {
+        let number = other.records.get(&original).and_then(|record| record.number);
+        self.records.entry(file).or_default().number = number;
     }
 
     /// The times of `file`, unless it is a file of the host that the machine has not changed.

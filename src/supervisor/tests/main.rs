@@ -17,6 +17,8 @@ mod failures;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod filters;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod inputs;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod locks;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod loopback;
@@ -43,6 +45,8 @@ mod suites;
 mod table;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod vdso;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod zygotes;
 
 /// Stands for all tests of this program, which compile only where the supervisor does.
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

@@ -202,6 +202,11 @@ impl Kernel {
         let has_contents = file.kind() == S_IFREG && file.status.st_size > 0;
         if let Some(outside) = self.devices.outside.as_ref().filter(|_| has_contents) {
             outside.note_read(file.identity());
+            if let Some(inputs) = self.inputs_of_start()
+                && inputs.regular_file(file.identity()).is_none()
+            {
+                inputs.record.borrow_mut().files_read.insert(file.identity());
+            }
         }
     }
 }

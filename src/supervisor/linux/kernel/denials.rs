@@ -27,7 +27,7 @@ const IDLE_CALLS: [i64; 20] = [
 ];
 
 /// The latest denials of a program.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Denials {
     /// The denials, oldest first, each with the value of `work` at its time.
     latest: VecDeque<(Denial, u64)>,

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io::Write;
+use std::os::fd::OwnedFd;
 use std::process::{Child, ChildStdin};
 use std::rc::Rc;
 
@@ -9,14 +10,16 @@ use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::PollFlags;
 use nix::sys::socket::{SockType, getsockopt, sockopt};
-use nix::sys::stat::makedev;
+use nix::sys::stat::{fstat, makedev};
 use nix::sys::time::TimeValLike;
+use nix::unistd::pipe2;
 use nix::{Result, libc};
 
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall};
 use super::{Kernel, real_proc};
 use crate::Rules;
+use crate::identity::Identity;
 use crate::linux::abi::{Iovec, Msghdr};
 use crate::output::{Capture, Stream};
 use crate::time::{MICROSECOND, Time};
@@ -25,6 +28,8 @@ use crate::time::{MICROSECOND, Time};
 pub(super) const CHUNK: usize = 1 << 16;
 /// The most bytes that Linux transfers in one call.
 const TRANSFER_MAX: u64 = 0x7fff_f000;
+/// The bytes that the pipe of stdin holds.
+pub(super) const INPUT_CAPACITY: usize = 8192;
 const ZERO_DEVICE: u64 = makedev(1, 5);
 const RANDOM_DEVICES: [u64; 2] = [makedev(1, 8), makedev(1, 9)];
 
@@ -32,6 +37,7 @@ const RANDOM_DEVICES: [u64; 2] = [makedev(1, 8), makedev(1, 9)];
 pub(super) struct Streams {
     /// The pipe of stdin, until it is closed.
     stdin: Option<ChildStdin>,
+    stdin_identity: Identity,
     /// Whether the pipe of stdin is to be closed when it has got all queued input.
     pub is_input_complete: bool,
     /// The input for which the pipe of stdin has no room yet.
@@ -48,17 +54,32 @@ impl Streams {
         else {
             return Err(Errno::EBADF);
         };
+        Self::of_pipes(stdin, stdout.into(), stderr.into())
+    }
+
+    /// New streams, and the program's ends of their pipes.
+    pub fn new() -> Result<(Self, [OwnedFd; 3])> {
+        let pipe = || pipe2(OFlag::O_CLOEXEC);
+        let ((stdin, input), (output, stdout), (errors, stderr)) = (pipe()?, pipe()?, pipe()?);
+        Ok((Self::of_pipes(input.into(), output, errors)?, [stdin, stdout, stderr]))
+    }
+
+    fn of_pipes(stdin: ChildStdin, stdout: OwnedFd, stderr: OwnedFd) -> Result<Self> {
         fcntl(&stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         // Once a user's pipes exceed a quota, Linux makes new ones smaller, and runs would differ.
         fcntl(&stdout, FcntlArg::F_SETPIPE_SZ(1))?;
         fcntl(&stderr, FcntlArg::F_SETPIPE_SZ(1))?;
-        fcntl(&stdin, FcntlArg::F_SETPIPE_SZ(8192))?;
-        let outputs = [
-            (Stream::Stdout, File::new(stdout.into())?),
-            (Stream::Stderr, File::new(stderr.into())?),
-        ];
-        let (queued, capture) = Default::default();
-        Ok(Self { stdin: Some(stdin), is_input_complete: false, queued, outputs, capture })
+        fcntl(&stdin, FcntlArg::F_SETPIPE_SZ(INPUT_CAPACITY as i32))?;
+        let outputs = [(Stream::Stdout, File::new(stdout)?), (Stream::Stderr, File::new(stderr)?)];
+        let stdin_identity = fstat(&stdin).map(|it| Identity(it.st_dev, it.st_ino))?;
+        let (is_input_complete, queued, capture) = Default::default();
+        Ok(Self { stdin: Some(stdin), stdin_identity, is_input_complete, queued, outputs, capture })
+    }
+
+    /// The pipes of stdin, stdout and stderr.
+    pub fn pipes(&self) -> [Identity; 3] {
+        let [(_, stdout), (_, stderr)] = &self.outputs;
+        [self.stdin_identity, stdout.identity(), stderr.identity()]
     }
 
     pub fn queue(&mut self, line: &str) {
@@ -263,6 +284,9 @@ impl Kernel {
         if stream == Stream::Stdout {
             self.note_activity();
             self.refusal = None;
+        }
+        if let Some(inputs) = self.inputs_of_start() {
+            inputs.record.borrow_mut().output.push((stream, bytes.to_vec()));
         }
         if let Err(flood) = self.streams.capture.push(stream, bytes) {
             self.failure.get_or_insert(flood);

@@ -4,7 +4,8 @@
 //! out the pending preemptions. `thread` and `descriptors` have the state of threads and of open
 //! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, `points`
 //! finds those at which faults can strike, and `guards` keeps the program within the tracer's
-//! reach. The other modules handle one family of calls each.
+//! reach. `reads` records the inputs of a run, and `zygote` clones its start. The other modules
+//! handle one family of calls each.
 
 mod address_space;
 mod attribute_requests;
@@ -29,6 +30,7 @@ mod polls;
 mod preemptions;
 mod process_files;
 mod processes;
+mod reads;
 mod real_proc;
 mod robust_futexes;
 mod scheduler;
@@ -41,6 +43,7 @@ mod syscalls;
 mod thread;
 mod timers;
 mod user_ids;
+mod zygote;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -58,6 +61,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::clock::Clock;
 use super::coverage::Coverage;
+use super::inputs::Inputs;
 use super::shared::Shared;
 use super::shim::Shim;
 use super::tracee::Tracee;
@@ -82,6 +86,7 @@ use syscalls::Refusal;
 pub(crate) use syscalls::page;
 use thread::{Id, Thread};
 use timers::{Timer, TimerId};
+pub(super) use zygote::{Zygote, ZygoteRequest};
 
 /// The lowest virtual id of a thread. Virtual ids are above all real ones, so a call whose id is
 /// not translated hits no other process.
@@ -100,6 +105,8 @@ pub(super) struct Step {
 }
 
 /// The emulated kernel of one program: its threads, processes, clock, timers and scheduler.
+///
+/// A [`Zygote`] must copy each field that a pure start can change.
 pub(super) struct Kernel {
     children: Children,
     devices: Devices,
@@ -170,6 +177,11 @@ pub(super) struct Kernel {
     failure: Option<Failure>,
     /// Whether any process of the program may have another root directory.
     has_called_chroot: bool,
+    /// The run's inputs, if they are recorded.
+    inputs: Option<Rc<Inputs>>,
+    zygote_request: Option<Rc<ZygoteRequest>>,
+    /// In a clone that has not run yet, the thread that is in the middle of its time slice.
+    cloned_thread: Option<Id>,
 }
 
 /// A guard that kills and reaps all processes of the program when it is dropped.
@@ -178,6 +190,15 @@ struct Children {
     shared_state: Arc<SharedState>,
     /// The real process group of the program's processes, which none of them can leave.
     group: Pid,
+}
+
+impl Children {
+    /// The guard of a program whose only process so far is `leader`, the leader of its group.
+    fn of(leader: Pid) -> Self {
+        let shared_state = Arc::new(SharedState::of_this_thread());
+        shared_state.processes().insert(leader);
+        Self { shared_state, group: leader }
+    }
 }
 
 impl Drop for Children {
@@ -210,9 +231,7 @@ impl Drop for Kernel {
 fn spawn(launch: &Launch) -> io::Result<(Child, Children)> {
     let child = sys::spawn_traced(launch.command()?)?;
     let tracee = Tracee(Pid::from_raw(child.id() as i32));
-    let children =
-        Children { shared_state: Arc::new(SharedState::of_this_thread()), group: tracee.0 };
-    children.shared_state.processes().insert(tracee.0);
+    let children = Children::of(tracee.0);
     sys::wait_for(tracee.0)?;
     let options = Options::PTRACE_O_EXITKILL
         | Options::PTRACE_O_TRACESYSGOOD
@@ -226,17 +245,39 @@ fn spawn(launch: &Launch) -> io::Result<(Child, Children)> {
 
 impl Kernel {
     /// Loads a program. The calling thread becomes its tracer.
-    pub fn start(launch: &Launch, devices: Devices) -> io::Result<Self> {
+    pub fn start(
+        launch: &Launch,
+        devices: Devices,
+        inputs: Option<Rc<Inputs>>,
+    ) -> io::Result<Self> {
         let (child, children) = spawn(launch)?;
         let tracee = Tracee(children.group);
         let reserved = loader::take_over(tracee)?;
+        if inputs.is_some() {
+            loader::install_marked_traps(tracee, syscalls::recorded::WATCHED.clone())?;
+        }
         let trapped = [syscalls::trapped(launch.rules, &devices), guards::trapped(reserved > 0)];
         loader::install_traps(tracee, trapped, launch.rules)?;
+        let mut kernel = Self::new(launch, devices, children, Streams::of(child)?)?;
+        let root = kernel.root;
+        kernel.threads.insert(root, Thread::new(tracee, root));
+        kernel.processes.insert(root, Process::new(tracee.0, root - 1, [root; 2]));
+        kernel.inputs = inputs;
+        kernel.prepare_image(root, reserved)?;
+        Ok(kernel)
+    }
+
+    /// A kernel that has no process yet.
+    fn new(
+        launch: &Launch,
+        devices: Devices,
+        children: Children,
+        streams: Streams,
+    ) -> io::Result<Self> {
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
-        let process = Process::new(tracee.0, root - 1, [root; 2]);
         let shared = Rc::new(Shared::new()?);
-        let mut kernel = Self {
+        let kernel = Self {
             children,
             sockets: devices.interface.clone().map(Sockets::new).transpose()?,
             jitter: devices.has_jitter.then(|| Jitter::new(launch.seed)),
@@ -248,9 +289,9 @@ impl Kernel {
             nice: 0,
             shim: Shim::new(Rc::clone(&shared)),
             shared,
-            streams: Streams::of(child)?,
-            threads: BTreeMap::from([(root, Thread::new(tracee, root))]),
-            processes: BTreeMap::from([(root, process)]),
+            streams,
+            threads: BTreeMap::new(),
+            processes: BTreeMap::new(),
             zombies: Vec::new(),
             timers: BTreeMap::new(),
             signal_files: Vec::new(),
@@ -278,9 +319,11 @@ impl Kernel {
             has_lost_power: false,
             failure: None,
             has_called_chroot: false,
+            inputs: None,
+            zygote_request: None,
+            cloned_thread: None,
         };
         kernel.children.shared_state.clock_path.get_or_init(|| kernel.shared.path());
-        kernel.prepare_image(root, reserved)?;
         Ok(kernel)
     }
 
@@ -316,7 +359,9 @@ impl Kernel {
         (self.cpu, self.cpu_max) = (step.cpu, step.cpu_max);
         self.clock.set_offset(step.clock_offset);
         self.clock.advance_to(step.now);
-        self.streams.capture.reset_limits();
+        if self.cloned_thread.is_none() {
+            self.streams.capture.reset_limits();
+        }
         let has_pending_events =
             self.devices.interface.as_ref().is_some_and(Interface::has_pending_events);
         if std::mem::take(&mut self.has_input) || has_pending_events {
@@ -332,6 +377,7 @@ impl Kernel {
             });
             None
         });
+        self.inputs.iter().for_each(|inputs| inputs.end_start());
         if let Some((borrowed, extended)) = coverage.zip(self.coverage.take()) {
             *borrowed = extended;
         }
@@ -371,6 +417,7 @@ impl Kernel {
             .of_tracer("mapping the virtual clock")?;
         self.process(process)?.set_image(Image { shared, shims, reserved, ..Image::default() });
         self.devices.namespace.iter().for_each(|namespace| namespace.note_executable(tracee));
+        self.record_image(tracee);
         Ok(())
     }
 

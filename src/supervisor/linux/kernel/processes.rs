@@ -79,6 +79,15 @@ impl Process {
         Self { real, descriptors, image, parent, group, session, started, death_signal, signals }
     }
 
+    /// The state of this process for a copy of it, which has the id `real`.
+    pub fn cloned_as(&self, real: Pid) -> Self {
+        let Image { has_had_segv, ref stops, .. } = self.image;
+        let (descriptors, signals) = (Descriptors::of(real), self.signals.clone());
+        let mut clone = Self { real, descriptors, signals, image: Image::default(), ..*self };
+        clone.set_image(Image { has_had_segv, stops: stops.clone(), ..self.image.forked() });
+        clone
+    }
+
     pub fn set_image(&mut self, image: Image) {
         self.descriptors.shared = image.shared;
         self.image = image;

@@ -44,7 +44,7 @@ const OVER_LIMIT_DELAY: Time = MILLISECOND.times(100);
 
 /// The state of a time slice, which lasts from the scheduler's choice of a thread until its next
 /// choice.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct TimeSlice {
     /// The number of system calls in the time slice, without those that take no virtual time.
     pub calls: u32,
@@ -61,8 +61,12 @@ impl Kernel {
     /// Runs threads until all wait, one stops at a point, or the program fails. Returns the time at
     /// which the program has to be woken, if there is one.
     pub(super) fn run_until_idle(&mut self) -> Result<Option<Time>> {
-        self.brief_waits = 0;
-        self.reset_priority(Priority::Low);
+        if let Some(id) = self.cloned_thread.take() {
+            self.run_thread(id)?;
+        } else {
+            self.brief_waits = 0;
+            self.reset_priority(Priority::Low);
+        }
         let mut ready = Vec::new();
         if let Some((id, _)) = self.stopped.take() {
             self.run_thread(id)?;
@@ -218,6 +222,7 @@ impl Kernel {
             && !self.lags_before(&call)?
         {
             self.patch_if_frequent(&call);
+            self.count_call(&call);
             if !self.handle(call)? {
                 break;
             }

@@ -120,7 +120,7 @@ impl Kernel {
             if std::mem::take(&mut since_syscall.is_signal_pending) {
                 return tracee.rewind_call(registers).map(|()| Next::Resume(0));
             }
-            // A guarded call is unobserved, too.
+            // A guarded or watched call is unobserved, too.
             if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
                 self.clock.tick();
             }
@@ -136,7 +136,8 @@ impl Kernel {
                 is_resumed: false,
                 has_own_root: self.has_own_root(tracee),
             };
-            return Ok(if self.guard(&mut call)? {
+            return Ok(if self.is_only_watched(&call)? || self.guard(&mut call)? {
+                self.record_call(&call);
                 Next::Resume(0)
             } else {
                 Next::Syscall(call.into())

@@ -110,7 +110,7 @@ pub(super) enum Priority {
 
 /// The counters by which the scheduler notices that a thread polls busily, and the pause that it
 /// imposes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Polling {
     /// The number of the thread's polls without a result since it last waited.
     pub empty_polls: u64,

@@ -48,6 +48,7 @@ fn reversed_names(path: &Path) -> impl Iterator<Item = OsString> {
 impl Kernel {
     /// The target of the link that the program sees at `shown`, as the program sees it.
     fn link_target(&self, call: &Syscall, shown: &Path) -> Option<PathBuf> {
+        self.record_lookup(shown);
         let real = match is_generated(shown) {
             true => own_link(call.tracee, shown.strip_prefix("/proc/self").ok()?).ok()?,
             false => self.namespace().readable(shown).read_link().ok()?,

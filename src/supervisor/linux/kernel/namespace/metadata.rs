@@ -72,6 +72,7 @@ impl Kernel {
     }
 
     fn times_of(&self, file: Identity, mode: u32, modified: Timespec) -> Times {
+        self.inputs.iter().for_each(|inputs| inputs.note_status(file));
         let known = self.private_files().and_then(|private| private.inodes.borrow().times(file));
         known.unwrap_or_else(|| times_of_host_file(mode, modified))
     }

@@ -3,12 +3,14 @@
 //! With private files, `resolution` finds the real file for a path. `tmp` lays the machine's `/tmp`
 //! over the host's, and `generated` has `/proc` and `/sys`, whose texts are in `machine_files` and
 //! `process_texts`. `metadata` and `directories` answer the calls that look at files.
+//! `lookups` records the paths on which a run depends.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 mod directories;
 mod executables;
 mod generated;
 mod links;
+mod lookups;
 mod machine_files;
 mod metadata;
 mod process_texts;

@@ -135,11 +135,17 @@ impl Kernel {
             fd => own_link(call.tracee, format!("fd/{fd}").as_ref()),
         };
         // Linux has the right error for a descriptor that is no directory.
-        let Some(base) = base.ok().filter(|base| base.is_absolute()) else { return Ok(None) };
+        let Some(base) = base.ok().filter(|base| base.is_absolute()) else {
+            self.inputs.iter().for_each(|inputs| inputs.set_incomplete());
+            return Ok(None);
+        };
         let shown = self.without_parents(call, &self.shown_path(&base).join(path))?;
         let shown = self.across_mount(call, shown, follows_last_link(call, path, access))?;
         let real = self.place(call, &shown, access)?;
         self.note_input(call, &shown, &real);
+        if call.number() == SYS_execve {
+            self.record_executable(&real);
+        }
         // The caller recognises the report file by its real path.
         let is_report = self.namespace().report_file.as_ref().is_some_and(|it| it.path == real);
         if real == base.join(path) && !is_report {
@@ -178,6 +184,7 @@ impl Kernel {
 
     /// The real path of the file that the program sees at the absolute path `shown`.
     fn place(&mut self, call: &Syscall, shown: &Path, access: Access) -> Result<PathBuf> {
+        self.record_access(shown, access);
         if is_generated(shown) {
             return self.generate(call, shown);
         }

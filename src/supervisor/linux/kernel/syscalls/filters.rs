@@ -43,7 +43,7 @@ pub(in crate::linux::kernel) const fn has(argument: u8, flag: i32) -> Condition 
     Condition::Masked { argument, mask: flag, value: flag }
 }
 
-const fn has_none(argument: u8, flags: i32) -> Condition {
+pub(super) const fn has_none(argument: u8, flags: i32) -> Condition {
     Condition::Masked { argument, mask: flags, value: 0 }
 }
 

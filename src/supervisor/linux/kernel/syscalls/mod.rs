@@ -3,6 +3,7 @@
 mod filters;
 mod notes;
 pub mod page;
+pub(super) mod recorded;
 mod row;
 mod table;
 
@@ -127,6 +128,7 @@ impl Kernel {
     pub(super) fn dispatch(&mut self, call: &mut Syscall) -> nix::Result<Action> {
         let row = row_of(call.number());
         call.replaced_arguments = None;
+        self.record_call(call);
         let mut changes = Vec::new();
         let action = if let Some(action) = self.observe(call, &Kernel::point_of_transfer)? {
             action
@@ -149,6 +151,7 @@ impl Kernel {
             Action::Pass if call.replaced_arguments.is_some() || !changes.is_empty() => {
                 call.pass_replaced()?
             }
+            Action::Pass => self.pass_recorded(call)?,
             action => action,
         };
         match action {
