@@ -1,14 +1,19 @@
-//! Runs the check in a state.
+//! Runs the check in a state, with the shortcuts that `docs/crash-speed.md` describes.
+
+mod shortcuts;
+#[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use seedbed_supervisor::local::{Devices, OutsideFiles, Tracer};
+use seedbed_supervisor::local::{Devices, OutsideFiles, Tracer, Zygotes};
 
 use super::Test;
 use super::machine::{Machine, Role, SupervisorFailure};
 use crate::harness::one_shot::{Ending, GO_ON};
 use crate::harness::scratch;
+use shortcuts::{Method, Shortcuts};
 
 /// What all checks of a test share.
 pub struct Checks<'a> {
@@ -20,6 +25,7 @@ pub struct Checks<'a> {
 
 /// The result of the check in one state.
 pub struct Checked {
+    /// How the check has ended. A skipped check succeeds, and has an empty log.
     pub ending: Ending,
     /// Those of [`Checks::uncovered`] that the check has read.
     pub uncovered_reads: BTreeSet<PathBuf>,
@@ -29,27 +35,53 @@ pub struct Checked {
 pub struct Checker<'a> {
     checks: &'a Checks<'a>,
     tracer: &'a Tracer,
+    zygotes: Zygotes,
+    shortcuts: Shortcuts,
 }
 
 impl<'a> Checker<'a> {
     pub fn new(checks: &'a Checks<'a>, tracer: &'a Tracer) -> Checker<'a> {
-        Checker { checks, tracer }
+        Checker { checks, tracer, zygotes: Zygotes::default(), shortcuts: Shortcuts::default() }
     }
 
     /// Runs the check in the folder `root` with these `promises`, and removes that folder. Fails if
     /// the check ends at a limit of the supervisor, and so shows nothing.
     pub fn check(&mut self, root: &Path, promises: &[String]) -> Result<Checked, String> {
-        let Checks { test, supervisor_failure, uncovered } = *self.checks;
-        let outside = (!uncovered.is_empty()).then(|| OutsideFiles::new(root).watching(uncovered));
-        let devices = Devices { outside: outside.clone(), ..Devices::default() };
-        let machine = Machine::new((test, supervisor_failure), self.tracer, root);
-        let ending = machine?.run((Role::Check, promises), devices, &mut |_| GO_ON);
+        let outside = OutsideFiles::new(root).watching(self.checks.uncovered);
+        let method = self.shortcuts.method(root, promises);
+        let ending = self.run(&method, (root, promises), &outside);
         scratch::remove(root);
         let ending = ending?;
         if ending.failure.as_ref().is_some_and(|failure| failure.is_supervisor_limit()) {
             return Err(format!("the check {}", ending.explanation()));
         }
-        let uncovered_reads = outside.map(|outside| outside.watched_reads()).unwrap_or_default();
+        let uncovered_reads = outside.watched_reads();
+        // The shortcuts take the host's files to be constant.
+        if uncovered_reads.is_empty() && outside.written().is_empty() {
+            self.shortcuts.note_result(&method, ending.is_success());
+        } else {
+            self.shortcuts.disable();
+        }
         Ok(Checked { ending, uncovered_reads })
+    }
+
+    fn run(
+        &mut self,
+        method: &Method,
+        (root, promises): (&Path, &[String]),
+        outside: &OutsideFiles,
+    ) -> Result<Ending, String> {
+        let Checks { test, supervisor_failure, .. } = *self.checks;
+        let devices = Devices { outside: Some(outside.clone()), ..Devices::default() };
+        let machine = || Machine::new((test, supervisor_failure), self.tracer, root);
+        match method {
+            Method::Skip => Ok(Ending::success(Role::Check.patience())),
+            Method::Record(inputs) => {
+                machine()?.run_recorded_check(inputs, &mut self.zygotes, devices)
+            }
+            Method::Sample | Method::Full => {
+                machine()?.run((Role::Check, promises), devices, &mut |_| GO_ON)
+            }
+        }
     }
 }

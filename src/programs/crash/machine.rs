@@ -1,17 +1,19 @@
 //! The machine on which the setup, the command or a check of a crash test runs.
 
-use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::{fs, io};
 
-use seedbed_supervisor::local::{Devices, Mount, Namespace, Tracer, with_tracer};
+use seedbed_supervisor::local::{
+    Devices, Inputs, LocalProcess, Mount, Namespace, Tracer, Zygotes, with_tracer,
+};
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Rules};
 use seedbed_support::digest::digest_of;
 
 use super::Test;
-use crate::harness::one_shot::{Ending, Flow, Patience, run_to_exit};
+use crate::harness::one_shot::{Ending, Flow, GO_ON, Patience, run_to_exit};
 use crate::harness::scratch::set_mode;
 use crate::servers::closures::Report;
 use crate::servers::cluster::OWN_FOLDER;
@@ -44,7 +46,7 @@ impl Role {
     }
 
     /// A check that polls for ever should be given up within seconds.
-    fn patience(self) -> Patience {
+    pub fn patience(self) -> Patience {
         match self {
             Role::Setup | Role::Command => Patience { seconds: 3_600, steps: 200_000 },
             Role::Check | Role::Recovery => Patience { seconds: 120, steps: 20_000 },
@@ -54,6 +56,9 @@ impl Role {
 
 /// The first failure of the supervisor itself on any machine of a test, which is then incomplete.
 pub type SupervisorFailure = OnceLock<Failure>;
+
+/// A function that starts a command, and gives it all its input.
+type Spawn<'a> = &'a mut dyn FnMut(&Launch, Devices) -> io::Result<LocalProcess>;
 
 /// A machine whose files are in the folder `root`. It sees their subfolder [`FOLDER`] at the path
 /// of the user's folder, so no path leads it to the original.
@@ -123,20 +128,42 @@ impl<'a> Machine<'a> {
     /// devices besides these `devices`. `observe` gets the output of each step.
     pub fn run(
         &self,
-        role_and_input: (Role, &[String]),
+        (role, input): (Role, &[String]),
         devices: Devices,
         observe: &mut dyn FnMut(&Output) -> Flow,
     ) -> Result<Ending, String> {
-        let ending = self.execute(role_and_input, devices, observe)?;
+        let spawn: Spawn<'_> = &mut |launch, devices| {
+            let mut process = self.tracer.spawn_with(launch, devices)?;
+            input.iter().for_each(|line| process.queue(line));
+            process.end_input();
+            Ok(process)
+        };
+        self.execute((role, spawn), devices, observe).inspect(|ending| self.note(ending))
+    }
+
+    /// Runs the check like `run`, and records what it reads of its `inputs`. It may start as a
+    /// clone of one of the `zygotes`.
+    pub fn run_recorded_check(
+        &self,
+        inputs: &Inputs,
+        zygotes: &mut Zygotes,
+        devices: Devices,
+    ) -> Result<Ending, String> {
+        let spawn: Spawn<'_> =
+            &mut |launch, devices| self.tracer.spawn_recorded(launch, devices, inputs, zygotes);
+        self.execute((Role::Check, spawn), devices, &mut |_| GO_ON).inspect(|it| self.note(it))
+    }
+
+    /// Notes a failure of the supervisor itself.
+    fn note(&self, ending: &Ending) {
         if let Some(failure @ Failure::Unsupervised(_)) = &ending.failure {
             self.supervisor_failure.get_or_init(|| failure.clone());
         }
-        Ok(ending)
     }
 
     fn execute(
         &self,
-        (role, input): (Role, &[String]),
+        (role, spawn): (Role, Spawn<'_>),
         devices: Devices,
         observe: &mut dyn FnMut(&Output) -> Flow,
     ) -> Result<Ending, String> {
@@ -149,13 +176,11 @@ impl<'a> Machine<'a> {
             namespace: Some(self.namespace.clone()),
             ..devices
         };
-        let mut process = match self.tracer.spawn_with(&launch, devices) {
+        let mut process = match spawn(&launch, devices) {
             Ok(process) => process,
             Err(error) => return Ending::of_start(error, role.patience()).map_err(cannot_start),
         };
         process.set_clock_offset(role.clock_offset());
-        input.iter().for_each(|line| process.queue(line));
-        process.end_input();
         run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
             if self.test.has_closures {
                 output.stdout = output.stdout.iter().filter_map(|line| promise_in(line)).collect();

@@ -51,6 +51,16 @@ impl Ending {
         Ok(Ending { failure, log: String::new(), denied: Vec::new(), patience })
     }
 
+    /// The ending of a command that is known to succeed, and so has not run.
+    pub fn success(patience: Patience) -> Ending {
+        Ending {
+            failure: Some(Failure::Exited(0)),
+            log: String::new(),
+            denied: Vec::new(),
+            patience,
+        }
+    }
+
     pub fn is_success(&self) -> bool {
         self.failure == Some(Failure::Exited(0))
     }

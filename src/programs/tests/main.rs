@@ -20,6 +20,7 @@ mod crash_bugs;
 mod crash_errors;
 mod crash_evidence;
 mod crash_reports;
+mod crash_speed;
 mod durable_node;
 mod faults;
 mod findings;
@@ -86,6 +87,7 @@ fn main() -> ExitCode {
         crash_errors::all,
         crash_evidence::all,
         crash_reports::all,
+        crash_speed::all,
         faults::all,
         findings::all,
         harness::all,

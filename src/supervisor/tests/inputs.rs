@@ -3,12 +3,10 @@
 use std::fs::{self, File};
 use std::io::{IoSliceMut, Read, Seek, SeekFrom};
 use std::net::Ipv4Addr;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use nix::libc;
 use seedbed_supervisor::local::{
     Devices, Inputs, Mount, Namespace, OutsideFiles, Passes, Tracer, Zygotes, with_tracer,
 };
@@ -17,9 +15,16 @@ use seedbed_supervisor::{Failure, Launch, Output, Rules};
 use tempfile::TempDir;
 
 use crate::common::{guest, shell};
+use crate::runners::PYTHON;
 
 const FILES: &str = "mkdir d; printf abcdefgh > a; printf abcdefgh > d/b; ln -s d/b link; \
                      printf '#!/bin/true\\n' > tool; chmod +x tool; echo 1 > unread";
+
+pub fn python(lines: &[&str]) -> Launch {
+    let mut launch = Launch::new(PYTHON, "/");
+    launch.arguments = vec!["-c".into(), lines.join("\n")];
+    launch
+}
 
 /// The files and the standard input with which a machine starts.
 pub struct State {
@@ -142,15 +147,13 @@ fn positioned_and_vectored_reads_are_recorded() {
 }
 
 #[test]
-#[allow(unsafe_code)]
+#[ignore = "needs cpython"]
 fn a_mapping_counts_as_a_read_of_its_whole_file() {
-    let launch = guest(|| {
-        for (name, flags) in [("a", libc::MAP_PRIVATE), ("d/b", libc::MAP_SHARED)] {
-            let (file, anywhere) = (File::open(name).unwrap(), std::ptr::null_mut());
-            // SAFETY: a mapping at an address that the kernel chooses overlaps nothing.
-            unsafe { libc::mmap(anywhere, 1, libc::PROT_READ, flags, file.as_raw_fd(), 0) };
-        }
-    });
+    let launch = python(&[
+        "import mmap, os",
+        "mmap.mmap(os.open('a', os.O_RDONLY), 1, mmap.MAP_PRIVATE, mmap.PROT_READ)",
+        "mmap.mmap(os.open('d/b', os.O_RDONLY), 1, mmap.MAP_SHARED, mmap.PROT_READ)",
+    ]);
     assert_reads(&launch, &[UNREAD], &[LAST_BYTE, "printf abcdefgX > d/b"]);
 }
 

@@ -16,7 +16,7 @@ use seedbed_supervisor::local::{Tracer, Zygotes, with_tracer};
 
 use crate::common::{guest, shell};
 use crate::containers::inside;
-use crate::inputs::State;
+use crate::inputs::{State, python};
 use crate::profile::Engine;
 
 /// Runs a program after each of the `changes` of the usual state, with zygotes and without. Returns
@@ -102,26 +102,21 @@ fn a_clone_has_the_threads_of_its_start() {
 }
 
 #[test]
-#[allow(unsafe_code)]
+#[ignore = "needs cpython"]
 fn a_clone_has_the_memory_that_a_fork_would_lack_and_shares_none() {
-    fn page(flags: i32, advice: i32) -> &'static mut u8 {
-        let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, flags | libc::MAP_ANONYMOUS);
-        // SAFETY: the page is new, and is never unmapped.
-        unsafe {
-            let page = libc::mmap(std::ptr::null_mut(), 4096, access, flags, -1, 0);
-            assert_eq!(libc::madvise(page, 4096, advice), 0);
-            page.cast::<u8>().write(1);
-            &mut *page.cast()
-        }
-    }
-    let launch = guest(|| {
-        let private =
-            [libc::MADV_DONTFORK, libc::MADV_WIPEONFORK].map(|it| page(libc::MAP_PRIVATE, it));
-        thread::yield_now();
-        let shared = page(libc::MAP_SHARED, libc::MADV_NORMAL);
-        *shared += fs::read("a").unwrap().len() as u8;
-        println!("{private:?} {shared}");
-    });
+    let launch = python(&[
+        "import mmap, os, random, time",
+        "omitted, wiped = [mmap.mmap(-1, 1, mmap.MAP_PRIVATE) for _ in range(2)]",
+        "omitted.madvise(mmap.MADV_DONTFORK)",
+        &format!("wiped.madvise({})", libc::MADV_WIPEONFORK),
+        "omitted[0] = wiped[0] = 1",
+        "os.getpid()",
+        "shared = mmap.mmap(-1, 1)",
+        "size = os.path.getsize('a')",
+        "shared[0] += size",
+        "print(omitted[0], wiped[0], shared[0], time.time(), random.random())",
+        "print(os.wait() if os.fork() else os._exit(wiped[0]))",
+    ]);
     assert_eq!(compare(&launch, &STATES), 2);
 }
 
@@ -173,11 +168,4 @@ fn a_clone_has_read_the_files_of_the_host_that_its_start_has() {
         zygotes.clones()
     };
     assert_eq!(with_tracer(test).unwrap(), 2);
-}
-
-#[test]
-#[ignore = "needs cpython"]
-fn python_is_cloned_after_its_imports() {
-    let code = "import random, time; print(open('a').read(), time.time(), random.random())";
-    assert_eq!(compare(&shell(&format!("python3 -c \"{code}\"")), &STATES), 2);
 }

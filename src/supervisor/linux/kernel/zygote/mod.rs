@@ -117,7 +117,8 @@ pub struct Zygote {
 
 impl Zygote {
     fn of(kernel: &Kernel, inputs: &Inputs, next_call: &Syscall) -> io::Result<Self> {
-        let Devices { disk, observer, has_jitter, .. } = &kernel.devices;
+        let Devices { disk, observer, has_jitter, outside, .. } = &kernel.devices;
+        require(outside.as_ref().is_none_or(|outside| outside.watched_reads().is_empty()))?;
         require(disk.is_none() && observer.is_none() && !has_jitter && kernel.coverage.is_none())?;
         require(kernel.pending_preemptions.is_empty() && kernel.switches.is_empty())?;
         require(inputs.is_starting() && !kernel.children.shared_state.is_over_cpu_limit())?;
