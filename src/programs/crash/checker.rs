@@ -13,7 +13,8 @@ use super::Test;
 use super::machine::{Machine, Role, SupervisorFailure};
 use crate::harness::one_shot::{Ending, GO_ON};
 use crate::harness::scratch;
-use shortcuts::{Method, Shortcuts};
+use shortcuts::Method;
+pub use shortcuts::Shortcuts;
 
 /// What all checks of a test share.
 pub struct Checks<'a> {
@@ -42,6 +43,11 @@ pub struct Checker<'a> {
 impl<'a> Checker<'a> {
     pub fn new(checks: &'a Checks<'a>, tracer: &'a Tracer) -> Checker<'a> {
         Checker { checks, tracer, zygotes: Zygotes::default(), shortcuts: Shortcuts::default() }
+    }
+
+    /// Lets this checker learn from all others that have these `shortcuts`.
+    pub fn sharing(self, shortcuts: &Shortcuts) -> Checker<'a> {
+        Checker { shortcuts: shortcuts.clone(), ..self }
     }
 
     /// Runs the check in the folder `root` with these `promises`, and removes that folder. Fails if

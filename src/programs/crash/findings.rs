@@ -10,7 +10,7 @@ use std::thread;
 use seedbed_supervisor::local::{Tracer, with_tracer};
 use seedbed_support::interrupt::interrupted;
 
-use super::checker::{Checked, Checker, Checks};
+use super::checker::{Checked, Checker, Checks, Shortcuts};
 use super::failure::Cause;
 use super::machine::supervised;
 use super::report::{EarlyEnd, SHOWN_MAX};
@@ -154,8 +154,9 @@ pub fn check_all(
     let (orders, queue) = channel::<(State, Sender<Answer>)>();
     let queue = Mutex::new(queue);
     let next_order = || queue.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
+    let shortcuts = Shortcuts::default();
     let work = |tracer: &Tracer| {
-        let mut checker = Checker::new(checks, tracer);
+        let mut checker = Checker::new(checks, tracer).sharing(&shortcuts);
         while let Some((state, answer)) = next_order() {
             let checked = checker.check(&state.root, &state.promises);
             // The search may have ended.

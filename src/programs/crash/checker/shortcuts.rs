@@ -1,7 +1,7 @@
 //! Decides whether a check is skipped, may be a clone, or runs in full.
 
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use seedbed_supervisor::local::{Inputs, Passes};
 
@@ -28,9 +28,9 @@ struct Known {
     is_disabled: bool,
 }
 
-/// What earlier checks have shown about later ones.
-#[derive(Default)]
-pub struct Shortcuts(Mutex<Known>);
+/// What earlier checks have shown about later ones. Copies of this value share that.
+#[derive(Clone, Default)]
+pub struct Shortcuts(Arc<Mutex<Known>>);
 
 impl Shortcuts {
     fn known(&self) -> MutexGuard<'_, Known> {
