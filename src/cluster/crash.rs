@@ -123,7 +123,7 @@ impl CrashTest {
         CrashTest { has_disk_errors: Some(is_on), ..self }
     }
 
-    /// Also crashes the check in a sample of so many `states`, such as 10, and then runs it again.
+    /// Also crashes the check in a sample of so many `states`, such as 25, and then runs it again.
     /// The check must accept whatever it has itself written before such a crash.
     pub fn crash_recovery(self, states: usize) -> CrashTest {
         CrashTest { recoveries: states, ..self }

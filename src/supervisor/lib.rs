@@ -62,6 +62,7 @@
 //! - CPU time and memory are sampled, so the step that exceeds their limits may vary.
 //! - The host's soft limit on open files is raised to its hard limit.
 
+mod cancellation;
 mod devices;
 #[doc(hidden)]
 pub mod disk;

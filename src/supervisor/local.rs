@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::mpsc;
 use std::time::Duration;
 
+pub use crate::cancellation::cancel_steps_if;
 pub use crate::devices::{Boot, Devices};
 pub use crate::namespace::{
     Mount, Namespace, abandon_ipc_objects, backdate_directory, times_in_directory,

@@ -51,7 +51,7 @@ pub struct CrashOptions {
     /// Fails writes and syncs even with `--no-power-loss`
     #[arg(long, conflicts_with = "no_disk_errors")]
     disk_errors: bool,
-    /// Also crashes the check in N states, by default 10, and then runs it again
+    /// Also crashes the check in N states, by default 25, and then runs it again
     #[arg(long, value_name = "N")]
     crash_recovery: Option<Option<usize>>,
     /// Stops at the first failure
@@ -176,6 +176,8 @@ pub fn run(options: &CrashOptions) -> Result<u8, String> {
     if let Some(state) = &options.recheck {
         return recheck(test, state, options.json);
     }
+    // The failures so far can be reported only when no check is running any more.
+    seedbed_supervisor::local::cancel_steps_if(interrupted);
     let result = test.run(&Options {
         jobs: options.jobs,
         out: &out,
@@ -184,7 +186,7 @@ pub fn run(options: &CrashOptions) -> Result<u8, String> {
         fails_fast: options.fail_fast,
         recheck: &|state| options.recheck_command(state),
     });
-    if interrupted() && result.is_err() {
+    if interrupted() && !result.as_ref().is_ok_and(|report| report.states > 0) {
         tell("interrupted, and ended without a result");
         return Ok(NO_VERDICT);
     }

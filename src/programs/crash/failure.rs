@@ -65,11 +65,11 @@ impl Outage {
     pub fn new(fault: Fault, moment: &Moment<'_>, image: &Image) -> Outage {
         // One call may be several operations of the disk.
         let mut by_origin = BTreeMap::new();
-        for LostOperation { origin, is_torn } in &image.lost {
-            *by_origin.entry(origin.clone()).or_default() |= is_torn;
+        for operation in &image.lost {
+            by_origin.entry(&operation.origin).or_insert(operation.clone()).is_torn |=
+                operation.is_torn;
         }
-        let lost = by_origin.into_iter().map(|(origin, is_torn)| LostOperation { origin, is_torn });
-        let lost = Vec::from_iter(lost);
+        let lost = Vec::from_iter(by_origin.into_values());
         let numbers = Vec::from_iter(lost.iter().filter_map(number_of));
         let is_kept = |call: &&Call| {
             call.number + CALLS_MAX > moment.calls.len()
@@ -107,7 +107,11 @@ impl Outage {
             (_, origin @ Origin::Mapping { offset, .. }) => format!("{origin}, at {offset}"),
             (_, origin) => origin.to_string(),
         };
-        if operation.is_torn { words + " (torn)" } else { words }
+        match operation {
+            LostOperation { leaves_zeros: true, .. } => words + " (zeros)",
+            LostOperation { is_torn: true, .. } => words + " (torn)",
+            _ => words,
+        }
     }
 
     /// The errors, the fault and the losses of a run of `program`, with at most `most` losses.
@@ -193,7 +197,13 @@ impl Failure {
         let saved = self.folder.iter().map(|folder| quoted(&[folder.display().to_string()]));
         [
             ("promised", vec![promised]),
-            ("check", last_lines(self.output.lines().map(str::to_owned).collect(), most)),
+            (
+                "check",
+                last_lines(
+                    self.output.trim_start_matches('\n').lines().map(str::to_owned).collect(),
+                    most,
+                ),
+            ),
             ("saved", saved.collect()),
         ]
     }

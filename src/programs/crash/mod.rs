@@ -6,7 +6,7 @@
 //! would leave it. The *check* runs in each distinct image, and gets the promises so far.
 //!
 //! The command runs once to count its points, once for each model of the file system, once for each
-//! disk error, and again to save the images of failures. These runs are the same up to their faults.
+//! disk error, and again to save the images of failures. These runs differ only by their faults.
 //!
 //! Each module depends only on those above it.
 //!
@@ -58,7 +58,7 @@ pub use report::Report;
 pub const POINTS_MAX: usize = 1_000;
 
 /// The number of states whose recovery is crashed, unless the user gives another one.
-pub const RECOVERIES: usize = 10;
+pub const RECOVERIES: usize = 25;
 
 /// A kind of fault. Each kind can leave all that the earlier ones can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -59,8 +59,9 @@ impl Coverage {
         let Coverage { recoveries, tried_recovery_points: tried, .. } = self;
         let states = counted(self.recovery_candidates, "state");
         let points = counted(self.recovery_points, "point");
-        let note =
-            format!("the recovery is crashed in {recoveries} of {states}, at {tried} of {points}");
+        let note = format!(
+            "the recovery is crashed in {recoveries} of {states} of the command, at {tried} of {points}"
+        );
         (*recoveries > 0).then_some(note)
     }
 }

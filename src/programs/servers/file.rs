@@ -111,8 +111,7 @@ pub enum FileSystem {
     /// A power loss may undo any operation that was not synced.
     #[default]
     Posix,
-    /// A power loss undoes only the latest operations, and `fsync` of a file also syncs its
-    /// creation.
+    /// As on ext4: a power loss may undo any unsynced data, but names keep their order.
     Journaled,
 }
 

@@ -117,7 +117,7 @@ const COMMANDS: [CommandTest; 15] = [
     ("stores.py dumb", "--no-power-loss", &["after a crash", "rename db.dir to db.bak"]),
     ("stores.py leveldb", "", &["only under `posix`", "CURRENT points to a", "a write is lost"]),
     ("stores.py leveldb", JOURNALED, &[]),
-    ("stores.py lmdb-new", JOURNALED, &["write db/data.mdb (torn)", "MDB_INVALID"]),
+    ("stores.py lmdb-new", JOURNALED, &["write db/data.mdb, 8192 bytes at 0 (", "MDB_INVALID"]),
     ("stores.py lmdb", JOURNALED, &[]),
     ("stores.py lmdb-writemap", JOURNALED, &[]),
     ("stores.py lmdb-nosync", JOURNALED, &[ONLY_POWER_LOSS, "write a mapped page of db/data.mdb"]),

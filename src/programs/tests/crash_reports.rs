@@ -21,6 +21,9 @@ pub fn all() -> Vec<Trial> {
 /// A command with a failure at its second point, and with 800 points.
 const MANY: &str = "sh -c 'for n in $(seq 400); do echo $n > config; echo $n; done'";
 
+/// A script that computes for ever, within one step.
+const SPIN: &str = "while :; do n=$((n + 1)); done";
+
 fn the_listing_and_the_page_say_which_call_is_lost() {
     let folder = folder();
     let put = |page| format!("echo n | dd of=\"<db>\" bs=4096 seek={page} conv=notrunc");
@@ -64,7 +67,7 @@ fn a_search_can_stop_at_its_first_failure() {
 fn an_interrupt_reports_the_failures_so_far() {
     let (folder, shared) = (folder(), TempDir::new_in("/var/tmp").unwrap());
     let sign = shared.path().join("sign");
-    let check = format!("grep -qx 9 config && touch {}; test -s config", sign.display());
+    let check = format!("grep -qx 9 config && touch {} && {SPIN}; test -s config", sign.display());
     let mut command = folder.command(&crash(&format!("--json -j 1 --check '{check}'"), MANY));
     let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
     while !sign.exists() && child.try_wait().unwrap().is_none() {

@@ -8,7 +8,10 @@ use tempfile::NamedTempFile;
 use crate::common::Folder;
 
 pub fn all() -> Vec<Trial> {
-    trials![the_report_is_that_of_full_checks_for_any_number_of_jobs]
+    trials![
+        the_report_is_that_of_full_checks_for_any_number_of_jobs,
+        a_clone_tells_a_file_from_the_hard_link_that_it_replaces
+    ]
 }
 
 /// Each version has several sectors, of which the check reads only the first.
@@ -40,4 +43,12 @@ fn the_report_is_that_of_full_checks_for_any_number_of_jobs() {
     for jobs in [1, 3] {
         assert_eq!(report(jobs, "/dev/null"), full);
     }
+}
+
+fn a_clone_tells_a_file_from_the_hard_link_that_it_replaces() {
+    let options = "-j 1 --no-power-loss --setup 'mkdir d e; touch n; echo good > d/a; ln d/a e/b' \
+                   --check 'ls d; cat n; [ d/a -ef e/b ] || cmp d/a e/b'";
+    let command = "sh -c 'echo p; for n in 1 2 3 4 5; do echo $n >> n; done; \
+                   for text in bad good; do echo $text > e/t; mv e/t e/b; done'";
+    crate::crash::folder().expect(&crate::crash::crash(options, command), 1, "(3 states)");
 }

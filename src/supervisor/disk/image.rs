@@ -14,6 +14,8 @@ pub struct LostOperation {
     pub origin: Origin,
     /// Whether a part of the operation has reached the disk.
     pub is_torn: bool,
+    /// Whether that part is only the new length of the file, which then has zeros there.
+    pub leaves_zeros: bool,
 }
 
 impl Display for LostOperation {

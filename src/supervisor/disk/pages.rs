@@ -127,7 +127,11 @@ impl LostPages {
             let pages = whole_pages(bytes);
             let lost = starts.iter().filter(|start| pages.contains(start)).count() as u64;
             let is_torn = lost * PAGE < pages.end - pages.start;
-            (lost > 0).then(|| LostOperation { origin: origin.clone(), is_torn })
+            (lost > 0).then(|| LostOperation {
+                origin: origin.clone(),
+                is_torn,
+                leaves_zeros: false,
+            })
         })
     }
 }

@@ -13,6 +13,7 @@ use nix::unistd::{Pid, gettid};
 use super::clock::Snapshot;
 use super::tracee::ProcFile;
 use super::{credentials, sys};
+use crate::cancellation::is_cancelled;
 use crate::{Failure, Launch, Output, Switch};
 
 /// The time between two checks of a long step.
@@ -274,6 +275,9 @@ impl Watchdog {
     }
 
     fn exceeded_limit(&self, step: &mut Step, interval: Duration) -> Option<Failure> {
+        if is_cancelled() {
+            return Some(Failure::Unsupervised("the step is cancelled".to_owned()));
+        }
         let times = self.shared_state.cpu_times();
         if let Some(before) = &step.cpu_times {
             for (clock, time) in &times {

@@ -160,6 +160,7 @@ impl Log {
             LostOperation {
                 origin: Origin::clone(origin),
                 is_torn: *outcome != CrashOutcome::Dropped,
+leaves_zeros: matches!(outcome, CrashOutcome::Torn { pieces, .. } if pieces.is_empty()),
             }
         });
         let (lost, outcomes) = (lost.collect(), unsynced.not_kept(outcomes));

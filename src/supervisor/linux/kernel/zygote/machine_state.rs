@@ -47,7 +47,9 @@ impl MachineState {
             let name = path.strip_prefix(&private.directory).map_err(io::Error::other)?.to_owned();
             if !name.parent().is_some_and(|it| it.starts_with("proc") || it.starts_with("sys")) {
                 let file = Identity::of(&metadata);
-                files.extend(inodes.has_number(file).then_some((file, name)));
+                // A further name of the file may be another file in the state of a clone.
+                let is_first = inputs.state.entry_of(file).is_none_or(|it| *it.name == *name);
+                files.extend((is_first && inodes.has_number(file)).then_some((file, name)));
                 continue;
             }
             require(inputs.state.entry(&name).is_none())?;
