@@ -156,7 +156,8 @@ fn fair_choices_agree_with_the_plain_search() {
 fn the_tries_find_real_violations_of_protocols_that_count() {
     let options = TestOptions::from(Suite { states_max: 500, ..Suite::default() });
     let (mut violated, mut found) = (0, 0);
-    for number in 0..30 * times() {
+    // The last case has fair choices in two timers that differ only in their numbers.
+    for number in (0..30 * times()).chain([456]) {
         let dice = &mut Dice::new(number.into());
         let (case, graph) = small_case(dice, number % 2 == 0, |_, graph| graph.never_ends());
         let claim = Claim::random(dice, &graph, number % 3);

@@ -49,3 +49,9 @@ fn final_calls_wait_for_an_input_that_matters_only_with_its_second_choice() {
     ];
     assert_agreement(&[Feature::FinalPhase, Feature::Library], &["links=fifo"], [first, second]);
 }
+
+#[test]
+fn a_missed_goal_is_replayed_although_its_run_ends_in_a_deadlock() {
+    let sender: Rows<'_> = &[(0, Boot, &[Send(NodeId(1), 0)])];
+    assert_agreement(&[Feature::Eventually], &["connections=true", "cancels=1"], [sender, &[]]);
+}

@@ -177,6 +177,9 @@ pub(crate) fn replay_recorded(
             let evaluator = Evaluator::new(instance);
             if replayed.first_violation_of(&named.property, &evaluator).is_some() {
                 replayed.violation = Some(named.clone());
+            } else if found.property == CALLS_RETURN {
+                // A deadlock also ends a run short of its goals.
+                replayed.violation = replayed.never_does(named).or(replayed.violation.take());
             }
         }
         Some(_) => {}

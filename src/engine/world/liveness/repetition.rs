@@ -104,7 +104,8 @@ impl Repeater {
             });
         }
         // A choice may have got more values meanwhile, as that of a backoff does.
-        if self.omits_outcome(earlier.last()?, &actions[actions.len() - cycle.len()..]) {
+        let mut latest = actions.rchunks(cycle.len());
+        if self.omits_outcome(earlier.last()?, latest.next()?, latest.next()?) {
             return None;
         }
         let growth = Growth::of(&worlds);
@@ -128,7 +129,7 @@ impl Repeater {
     /// Repeats a cycle many times, or until a world repeats.
     fn repeat(&mut self, first: &World, mut goal: Goal, cycle: &[Transition]) -> Option<Run> {
         self.steps += cycle.len();
-        if cycle.iter().any(Transition::is_fault) || self.omits_outcome(first, cycle) {
+        if cycle.iter().any(Transition::is_fault) || self.omits_outcome(first, cycle, &[]) {
             return None;
         }
         let patterns = self.patterns(first, cycle)?;
@@ -180,11 +181,28 @@ impl Repeater {
         (owed.is_empty() && goal.is_missed_in(are_open.into_iter())).then_some(())
     }
 
-    fn omits_outcome(&mut self, first: &World, cycle: &[Transition]) -> bool {
+    /// Whether a repetition of a cycle omits an outcome of a fair choice. Events of one shape count
+    /// as one, unless they differ in a number that is the same in the repetition `before`, such as
+    /// that of a timer.
+    fn omits_outcome(
+        &mut self,
+        first: &World,
+        cycle: &[Transition],
+        before: &[Transition],
+    ) -> bool {
+        let earlier: HashMap<_, _> =
+            cycle.iter().zip(before).map(|(now, then)| (now.kind, then.kind)).collect();
         let class = &mut |event| {
             let is_fair =
                 self.choices == Choices::AllFair || first.system.instance.has_fair_choices(event);
-            is_fair.then(|| self.shapes.of_event(event).digest)
+            is_fair.then(|| {
+                let shape = self.shapes.of_event(event);
+                let old = earlier.get(&event).map(|it| self.shapes.of_event(*it).numbers);
+                let pairs = shape.numbers.into_iter().zip(old.unwrap_or_default());
+                let constants =
+                    Vec::from_iter(pairs.map(|(now, then)| (now == then).then_some(now)));
+                digest_of(&(shape.digest, constants))
+            })
         };
         with_choices_up_to(STEPS as u32, || first.omitted_outcome(cycle, class)) != Ok(None)
     }
