@@ -22,7 +22,13 @@ struct ServerBug {
     confirmation: Option<&'static str>,
 }
 
-const SERVER_BUGS: [ServerBug; 13] = [
+const SERVER_BUGS: [ServerBug; 15] = [
+    ServerBug {
+        test: "redis-aof --set fsync=always --set repair=no",
+        symptom: "Bad file format reading the append only file",
+        control: Some("redis-aof --set fsync=always"),
+        confirmation: None,
+    },
     ServerBug {
         test: "beanstalkd",
         symptom: "Lost elements",
@@ -80,6 +86,12 @@ const SERVER_BUGS: [ServerBug; 13] = [
     },
     ServerBug {
         test: "nats-disk-full",
+        symptom: "JetStream failed to store a msg",
+        control: None,
+        confirmation: None,
+    },
+    ServerBug {
+        test: "nats-disk-full --seeds 8..40",
         symptom: "stream not found",
         control: Some("nats-disk-full --nemesis crash"),
         confirmation: Some("nats_disk_full.py"),
@@ -163,9 +175,10 @@ impl ServerBug {
             let (file, options) = first_word(test);
             format!("test '{EXAMPLES}/servers/{file}.toml' {options} --repeat 1 {more}")
         };
+        let seeds = if self.test.contains("--seeds") { "" } else { "--seeds 0..40" };
         let (folder, search) =
-            (Folder::new(), "--seeds 0..40 --max-steps 0 --full --save bug.json");
-        folder.expect(&command(self.test, search), 1, self.symptom);
+            (Folder::new(), format!("{seeds} --max-steps 0 --full --save bug.json"));
+        folder.expect(&command(self.test, &search), 1, self.symptom);
         let replayed = folder.expect("replay bug.json --confirm-command", 0, "is violated");
         assert!(!replayed.contains("the first difference"), "{replayed}");
         if let Some(control) = self.control {
