@@ -60,7 +60,8 @@ impl Coverage {
         let states = counted(self.recovery_candidates, "state");
         let points = counted(self.recovery_points, "point");
         let note = format!(
-            "the recovery is crashed in {recoveries} of {states} of the command, at {tried} of {points}"
+            "the recovery is crashed in {recoveries} of {states} of the command, at {tried} of \
+             {points}"
         );
         (*recoveries > 0).then_some(note)
     }

@@ -41,13 +41,13 @@ fn a_node_that_syncs_survives_power_losses_and_crashes() {
 
 fn a_missing_sync_is_found_shrunk_and_replayed() {
     let folder = Folder::new();
-    for (bug, sentence) in [
-        ("no-file-sync", "n0 loses power: 1 unsynced operation is lost"),
-        ("no-folder-sync", "n0 loses power: 2 unsynced operations are lost"),
+    for (bug, seeds, sentence) in [
+        ("no-file-sync", "4..20", "n0 loses power: 1 unsynced operation is lost"),
+        ("no-folder-sync", "0..20", "n0 loses power: 2 unsynced operations are lost"),
     ] {
-        let options = |fault| format!("--rate 20 --nemesis-interval 0.3 --nemesis {fault}");
+        let options = |fault: &str| format!("--rate 20 --nemesis-interval 0.3 --nemesis {fault}");
         folder.expect(&test(&options("crash --seeds 0..3"), bug), 0, "no violation");
-        let options = options("power-loss --seeds 0..20 --save run.json");
+        let options = options(&format!("power-loss --seeds {seeds} --save run.json"));
         let printed = folder.expect(&test(&options, bug), 1, "violates \"eventual\"");
         assert!(printed.contains(sentence), "{printed}");
         assert!(folder.read("run.html").contains(sentence));

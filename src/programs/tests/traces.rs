@@ -114,7 +114,7 @@ fn a_damaged_trace_is_refused() {
         (format!("\u{feff}{}", text.replace('\n', "\r\n")), 0, "nodes keep running"),
         (text[..text.len() / 2].to_owned(), 2, "damaged"),
         (text.replace("\"n0\"", "\"n9\""), 2, "out of range"),
-        (text.replace("version\": 4", "version\": 5"), 2, "has version 5"),
+        (text.replace("version\": 5", "version\": 6"), 2, "has version 6"),
         (text.replace("\"boots\": [", "\"boots\": [0,"), 2, "out of range"),
     ] {
         folder.write("changed.json", &changed);
