@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use seedbed_supervisor::disk::Uncovered;
 use seedbed_supervisor::local::{Devices, backdate_directory};
 use seedbed_support::output::FAILURES;
 use seedbed_support::plural::counted;
@@ -183,6 +184,10 @@ impl Test {
         let (coverage, uncovered) = whole.unzip();
         let mut uncovered = uncovered.unwrap_or_default();
         uncovered.extend(recording.uncovered.iter().cloned());
+        // The limit may hide a milder cause. Without a failure, the verdict names it.
+        if search.has_overflowed && coverage.is_some() && !failures.is_empty() {
+            uncovered.insert(Uncovered::Overflow);
+        }
         caveats.extend(coverage.iter().flat_map(|coverage| coverage.caveats(self)));
         let report = Report {
             points: recording.calls.len(),

@@ -299,6 +299,8 @@ fn a_limit_of_the_disk_makes_a_pass_incomplete() {
     let large = "dd if=/dev/zero of=large bs=65M count=1 status=none; rm large";
     let command = format!("sh -ec 'echo new > next; sync next; mv next config; {large}; echo a'");
     folder().expect(&crash("", &command), 3, "64 MiB");
+    let failing = command.replace("sync next; ", "");
+    folder().expect(&crash("--no-disk-errors", &failing), 1, "no fault undoes the oldest unsynced");
 }
 
 fn the_folder_is_never_changed_and_nothing_is_left() {
