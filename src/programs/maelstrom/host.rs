@@ -134,12 +134,14 @@ impl<'a> Host<'a> {
         std::fs::create_dir_all(&folder)?;
         let disk = &mut self.slots[node].disk;
         if self.has_disks && disk.is_none() {
-            let new = Disk::new(&folder)?;
-            *disk = Some(match self.test.revision {
-                Revision::Writeback => new.with_mapped_pages().with_sector_writeback(),
-                Revision::OutsideWrites => new.with_mapped_pages(),
-                _ => new,
-            });
+            let mut new = Disk::new(&folder)?;
+            if self.test.revision >= Revision::OutsideWrites {
+                new = new.with_mapped_pages();
+            }
+            if self.test.revision >= Revision::Writeback {
+                new = new.with_sector_writeback();
+            }
+            *disk = Some(new);
         }
         let outside = Some(self.outside.clone());
         let devices = Devices { disk: disk.clone(), outside, observer, ..Devices::default() };
