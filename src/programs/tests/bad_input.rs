@@ -15,6 +15,7 @@ pub fn all() -> Vec<Trial> {
         a_limit_of_the_supervisor_is_no_violation,
         a_node_that_sends_to_itself_without_end_is_reported,
         no_process_outlives_an_interrupted_or_killed_test,
+        no_process_outlives_a_test_that_is_killed_while_its_nodes_start,
         sigterm_leaves_no_folder_of_a_node_that_computes,
     ]
 }
@@ -147,4 +148,18 @@ fn no_process_outlives_an_interrupted_or_killed_test() {
             assert!(has_started && eventually(&|| nodes_in(&folder) == 0), "{options}, {signal}");
         }
     }
+}
+
+/// About one in six of these kills strikes between a `fork` and the child's first system calls.
+fn no_process_outlives_a_test_that_is_killed_while_its_nodes_start() {
+    let folder = Folder::new();
+    folder.write("node.sh", "read -r init; read -r request");
+    for milliseconds in 10..70 {
+        let mut command = folder.command("test -w echo --node-count 25 --for 1h sh node.sh");
+        let mut test = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        std::thread::sleep(Duration::from_millis(milliseconds));
+        test.kill().unwrap();
+        test.wait().unwrap();
+    }
+    assert!(eventually(&|| nodes_in(&folder) == 0));
 }

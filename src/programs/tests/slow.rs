@@ -17,6 +17,7 @@ const SLOW: &[&str] = &[
     "a_wrong_program_ends_the_test",
     // bad_input.rs
     "a_misbehaving_program_is_named_with_its_step",
+    "no_process_outlives_a_test_that_is_killed_while_its_nodes_start",
     "no_process_outlives_an_interrupted_or_killed_test",
     // clusters.rs
     "a_cache_is_linearizable_under_all_faults_unless_it_falls_back",

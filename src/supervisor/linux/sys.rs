@@ -176,12 +176,17 @@ pub(super) fn spawn_traced(mut command: Command) -> io::Result<Child> {
     let (failures, report) = pipe2(OFlag::O_CLOEXEC | OFlag::O_NONBLOCK).of_tracer("pipe2")?;
     let prepare = move || {
         for (index, preparation) in (0..).zip(&PREPARATIONS) {
+            // A host that has died before `PR_SET_PDEATHSIG` sends no signal. Its orphan must not
+            // go on to `ptrace`, which would make `init` its tracer and leave it stopped for ever.
+            if getppid() != host {
+                return Err(Errno::ESRCH.into());
+            }
             (preparation.run)().inspect_err(|_| _ = nix::unistd::write(&report, &[index]))?;
         }
         umask(Mode::from_bits_truncate(0o022));
         // Where this call is refused, the module `layout` makes up for it.
         let _ = personality::set(Persona::ADDR_NO_RANDOMIZE);
-        if getppid() == host { Ok(()) } else { Err(Errno::ESRCH.into()) }
+        Ok(())
     };
     // SAFETY: the closure only makes system calls. It neither allocates nor takes a lock.
     unsafe { command.pre_exec(prepare) }.spawn().inspect_err(|error| {
