@@ -5,8 +5,7 @@ use nix::libc;
 
 use super::Kernel;
 use super::futex::ANY_BIT;
-use super::scheduler::{BRIEF_WAITS_MAX, OVERSLEEP_ONE_IN, SHORT_SLEEPS_MAX, SLICE_CALLS};
-use super::thread::{Event, Id, Polling, Syscall, Wait};
+use super::thread::{Event, Id, Syscall, Wait};
 use crate::linux::shim::{Entry, FastPathBudget};
 use crate::output::Stream;
 
@@ -50,29 +49,17 @@ impl Kernel {
             _ => None,
         };
         let waits = self.threads.values().filter_map(|other| other.waiting.as_ref());
-        // The tracer decides about each sleep that may last longer than it is asked to.
-        let slept = thread.polling.short_sleeps;
-        let short_sleeps_left = SHORT_SLEEPS_MAX
-            .saturating_sub(slept)
-            .min(OVERSLEEP_ONE_IN - 1 - slept % OVERSLEEP_ONE_IN);
         let budget = FastPathBudget {
-            calls: SLICE_CALLS.saturating_sub(self.slice.calls),
             streams: [may_capture(1, Stream::Stdout), may_capture(2, Stream::Stderr)],
-            sleeps: BRIEF_WAITS_MAX.saturating_sub(self.brief_waits).min(short_sleeps_left),
-            horizon: std::mem::take(&mut self.slice.horizon),
             waiters: waits.filter_map(futex).collect(),
+            ..self.scheduler.fast_path_budget(thread)
         };
         self.shim.allow(&budget);
     }
 
     pub(super) fn complete_fast_calls(&mut self, id: Id, process: Id) {
         let Some(served) = self.shim.take() else { return };
-        self.slice.calls += served.calls;
-        self.brief_waits += served.sleeps;
-        if let Some(thread) = self.threads.get_mut(&id).filter(|_| served.sleeps > 0) {
-            let short_sleeps = thread.polling.short_sleeps + served.sleeps;
-            thread.polling = Polling { short_sleeps, ..Polling::default() };
-        }
+        self.scheduler.count_served(self.threads.get_mut(&id), &served);
         for entry in served.log {
             match entry {
                 Entry::Write(stream, bytes) => self.capture_bytes(stream, &bytes),

@@ -1,11 +1,11 @@
 //! The part of Linux that is emulated for one program.
 //!
-//! This file has the state. `scheduler` picks threads, `stops` runs them, and `preemptions` carries
-//! out the pending preemptions. `thread` and `descriptors` have the state of threads and of open
-//! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, `points`
-//! finds those at which faults can strike, and `guards` keeps the program within the tracer's
-//! reach. `reads` records the inputs of a run, and `zygote` clones its start. The other modules
-//! handle one family of calls each.
+//! This file has the state. `scheduler` picks threads, `run_loop` and `stops` run them, and
+//! `preemptions` carries out the pending preemptions. `thread` and `descriptors` have the state of
+//! threads and of open files, and `fast_calls` directs the shim. `syscalls` has the table of all
+//! system calls, `points` finds those at which faults can strike, and `guards` keeps the program
+//! within the tracer's reach. `reads` records the inputs of a run, and `zygote` clones its start.
+//! The other modules handle one family of calls each.
 
 mod address_space;
 mod attribute_requests;
@@ -33,6 +33,7 @@ mod processes;
 mod reads;
 mod real_proc;
 mod robust_futexes;
+mod run_loop;
 mod scheduler;
 mod segv_handler;
 mod signal_files;
@@ -80,7 +81,7 @@ use network::Sockets;
 use preemptions::{PendingPreemption, Runners};
 use process_files::ProcessFile;
 use processes::{Image, Process, Zombie};
-use scheduler::TimeSlice;
+use scheduler::Scheduler;
 use signal_files::SignalFile;
 use syscalls::Refusal;
 pub(crate) use syscalls::page;
@@ -139,21 +140,15 @@ pub(super) struct Kernel {
     last_id: Id,
     /// The random generator for the random bytes that the program gets.
     entropy: ChaCha8Rng,
-    /// The random generator for the order of threads and the duration of syncs.
-    schedule: ChaCha8Rng,
+    scheduler: Scheduler,
     /// The delays of threads and syncs, if the machine has them.
     jitter: Option<Jitter>,
-    /// When the program last got input, or wrote to stdout or to a socket.
-    last_activity: Time,
     /// Whether a line was queued since the last step.
     has_input: bool,
     /// The host's processor on which threads run in this step.
     cpu: usize,
-    /// The current time slice.
-    slice: TimeSlice,
-    /// How often the clock has jumped within this step, to end a sleep or a timeout of at most
-    /// `BRIEF_WAIT`.
-    brief_waits: u32,
+    /// Whether the call that Linux is about to run may end all threads of the process.
+    may_end_process: bool,
     /// A counter of the events that may have released a file lock, closed a socket or opened a
     /// named pipe.
     releases: u64,
@@ -299,13 +294,11 @@ impl Kernel {
             queued_signals: Vec::new(),
             root,
             last_id: root,
-            schedule: ChaCha8Rng::seed_from_u64(entropy.next_u64()),
+            scheduler: Scheduler::new(launch.rules, entropy.next_u64()),
             entropy,
-            last_activity: Time::ZERO,
             has_input: false,
             cpu: 0,
-            slice: TimeSlice::default(),
-            brief_waits: 0,
+            may_end_process: false,
             releases: 0,
             pending_preemptions: Vec::new(),
             switches: Vec::new(),

@@ -158,7 +158,8 @@ impl Kernel {
             Decision::Stop => Ok(Some(Action::Stop(Point::clone(&point)))),
             Decision::Fail(error) => {
                 if let Some(disk) = self.devices.disk.as_ref().filter(|_| call.deadline.is_some()) {
-                    disk.recorder().fail_sync(call.tracee.0.as_raw(), self.schedule.next_u64());
+                    disk.recorder()
+                        .fail_sync(call.tracee.0.as_raw(), self.scheduler.random.next_u64());
                 }
                 Err(if error == DiskError::Eio { Errno::EIO } else { Errno::ENOSPC })
             }

@@ -212,7 +212,7 @@ impl Kernel {
         if call.number() == libc::SYS_exit_group {
             self.release_robust_futexes(call.process, None);
         }
-        self.slice.may_end_process = true;
+        self.may_end_process = true;
         Ok(Action::Pass)
     }
 

@@ -82,7 +82,7 @@ impl Kernel {
         }
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
         let real_process = self.process(process)?.real;
-        let may_end = signal != 0 || std::mem::take(&mut self.slice.may_end_process);
+        let may_end = signal != 0 || std::mem::take(&mut self.may_end_process);
         self.children.shared_state.begin_running(real_process, tracee.0);
         sys::resume(tracee.0, signal)?;
         let mut event = match may_end {

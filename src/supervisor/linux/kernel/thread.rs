@@ -10,7 +10,7 @@ use nix::{Result, libc};
 use super::descriptors::File;
 use crate::linux::affinity::Placement;
 use crate::linux::breakpoints;
-use crate::linux::clock::Deadline;
+use crate::linux::clock::{Clock, Deadline};
 use crate::linux::spin::Spin;
 use crate::linux::sys;
 use crate::linux::tracee::{Tracee, with_arguments};
@@ -89,6 +89,25 @@ impl Thread {
             placement: Placement::default(),
             retry_deadline: None,
             apparent_ids: None,
+        }
+    }
+
+    /// Whether the thread may not run at the time `now`, whatever it waits for.
+    pub fn is_barred(&self, now: Time) -> bool {
+        let is_preempted = match self.priority {
+            Priority::Preempted { until } => until > now,
+            priority => priority == Priority::OverCpuLimit,
+        };
+        is_preempted || self.held_by.is_some() || self.polling.paused_until > now
+    }
+
+    /// The time at which the thread gets ready by itself, if there is one.
+    pub fn wake(&self, clock: &Clock) -> Option<Time> {
+        let paused_until = self.polling.paused_until;
+        match (&self.waiting, self.priority) {
+            (Some((_, wait)), _) => Some(clock.due(wait.deadline)?.max(paused_until)),
+            (None, Priority::Preempted { until }) => Some(until.max(paused_until)),
+            (None, _) => (paused_until > clock.now()).then_some(paused_until),
         }
     }
 }

@@ -142,8 +142,8 @@ impl Kernel {
         result: i64,
     ) -> Action {
         recorder.begin_sync(call.tracee.0.as_raw(), scope, result);
-        let duration =
-            SYNC_MIN + Time::from_nanos(self.schedule.next_u32().into()) % (SYNC_MAX - SYNC_MIN);
+        let duration = SYNC_MIN
+            + Time::from_nanos(self.scheduler.random.next_u32().into()) % (SYNC_MAX - SYNC_MIN);
         let delay = self.jitter.as_mut().map_or(Time::ZERO, Jitter::delay_of_sync);
         let deadline = self.clock.after(Some(duration + delay));
         Action::Wait(Wait { event: Event::Disk, deadline, mask: 0 })

@@ -22,14 +22,13 @@ use rand_chacha::ChaCha8Rng;
 use super::denials::Denials;
 use super::files::{INPUT_CAPACITY, Streams};
 use super::processes::Zombie;
-use super::scheduler::TimeSlice;
+use super::scheduler::Scheduler;
 use super::syscalls::Refusal;
 use super::thread::{Id, Syscall};
 use super::{Children, Kernel};
 use crate::devices::Devices;
 use crate::linux::inputs::{Inputs, Query, Record};
 use crate::linux::tracer_error::{TracerError, checked_start};
-use crate::time::Time;
 use crate::{Launch, Rules};
 use forks::SavedProcess;
 use machine_state::MachineState;
@@ -58,10 +57,7 @@ struct KernelState {
     zombies: Vec<Zombie>,
     last_id: Id,
     entropy: ChaCha8Rng,
-    schedule: ChaCha8Rng,
-    last_activity: Time,
-    slice: TimeSlice,
-    brief_waits: u32,
+    scheduler: Scheduler,
     releases: u64,
     refusal: Option<Refusal>,
     refused_calls: Vec<&'static str>,
@@ -75,10 +71,7 @@ impl KernelState {
             zombies: kernel.zombies.clone(),
             last_id: kernel.last_id,
             entropy: kernel.entropy.clone(),
-            schedule: kernel.schedule.clone(),
-            last_activity: kernel.last_activity,
-            slice: kernel.slice.clone(),
-            brief_waits: kernel.brief_waits,
+            scheduler: kernel.scheduler.clone(),
             releases: kernel.releases,
             refusal: kernel.refusal,
             refused_calls: kernel.refused_calls.iter().copied().collect(),
@@ -91,10 +84,7 @@ impl KernelState {
         kernel.zombies = self.zombies;
         kernel.last_id = self.last_id;
         kernel.entropy = self.entropy;
-        kernel.schedule = self.schedule;
-        kernel.last_activity = self.last_activity;
-        kernel.slice = self.slice;
-        kernel.brief_waits = self.brief_waits;
+        kernel.scheduler = self.scheduler;
         kernel.releases = self.releases;
         kernel.refusal = self.refusal;
         kernel.refused_calls.extend(self.refused_calls);

@@ -1,0 +1,216 @@
+//! Runs one thread at a time, in the order that the scheduler decides, until all wait.
+
+use nix::Result;
+
+use super::scheduler::reset_priority;
+use super::syscalls::Refusal;
+use super::thread::{Action, Event, Id, Priority, Syscall, Thread, Wait};
+use super::{Kernel, locks, syscalls};
+use crate::Switch;
+use crate::linux::mappings::note_secret_memory;
+use crate::linux::tracer_error::TracerError;
+use crate::output::Denied;
+use crate::time::{MILLISECOND, Time};
+
+/// The time that passes before threads that have exceeded the CPU limit go on, so that the sleeps
+/// of other threads end.
+const OVER_LIMIT_DELAY: Time = MILLISECOND.times(100);
+
+impl Kernel {
+    /// Runs threads until all wait, one stops at a point, or the program fails. Returns the time at
+    /// which the program has to be woken, if there is one.
+    pub(super) fn run_until_idle(&mut self) -> Result<Option<Time>> {
+        if let Some(id) = self.cloned_thread.take() {
+            self.run_thread(id)?;
+        } else {
+            self.scheduler.begin_step(&mut self.threads);
+        }
+        let mut ready = Vec::new();
+        if let Some((id, _)) = self.stopped.take() {
+            self.run_thread(id)?;
+        }
+        while self.failure.is_none() && !TracerError::is_recorded() {
+            if self.stopped.is_some() {
+                return Ok(Some(self.clock.now()));
+            }
+            self.streams.feed();
+            self.update_sockets()?;
+            self.expire_timers()?;
+            self.interrupt_waits()?;
+            ready.clear();
+            ready.extend(self.threads.keys().filter(|id| self.is_ready(&self.threads[id])));
+            if !ready.is_empty() {
+                let horizon = match ready[..] {
+                    [only] => self.next_wake(Some(only)).unwrap_or(Time::MAX),
+                    _ => Time::ZERO,
+                };
+                let next = self.scheduler.choose(&self.threads, &mut ready, horizon);
+                self.run_thread(next)?;
+            } else if self.threads.values().any(|thread| thread.priority == Priority::OverCpuLimit)
+            {
+                self.clock.advance_to(self.clock.now() + OVER_LIMIT_DELAY);
+                reset_priority(&mut self.threads, Priority::OverCpuLimit);
+            } else {
+                match self.next_wake(None) {
+                    Some(time) if self.scheduler.grants_brief_wait(&self.threads, &self.clock) => {
+                        self.clock.advance_to(time);
+                    }
+                    wake => return Ok(wake),
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) fn note_activity(&mut self) {
+        self.scheduler.note_activity(&mut self.threads, self.clock.now());
+    }
+
+    fn is_ready(&self, thread: &Thread) -> bool {
+        if thread.is_barred(self.clock.now()) {
+            return false;
+        }
+        if let Some(spin) = &thread.spin {
+            return thread.may_have_signal || spin.has_changed(thread.tracee);
+        }
+        let Some((call, wait)) = &thread.waiting else { return true };
+        self.clock.remaining(wait.deadline) == Time::ZERO || self.has_happened(call, &wait.event)
+    }
+
+    pub(super) fn has_happened(&self, call: &Syscall, event: &Event) -> bool {
+        match event {
+            Event::Files(files) => {
+                files.iter().any(|(fd, wanted)| !self.file_events(call, *fd, *wanted).is_empty())
+            }
+            Event::Socket(file, wanted) => !file.events(*wanted).is_empty(),
+            Event::Child(selector) => {
+                self.find_zombie(call.process, *selector).is_some()
+                    || !self.has_child(call.process, *selector)
+            }
+            Event::Alone => self.threads_of(call.process).count() == 1,
+            Event::Acknowledged(socket) => !self.lingers(*socket),
+            Event::Writer(pipe) => locks::has_writer(pipe),
+            Event::Release { count } => self.releases > *count,
+            Event::Sleep { .. } | Event::Futex { .. } | Event::Signals(_) | Event::Disk => false,
+        }
+    }
+
+    /// The earliest deadline of a timer, or of a thread other than `except`.
+    fn next_wake(&self, except: Option<Id>) -> Option<Time> {
+        let threads = self.threads.iter().filter(|(id, _)| Some(**id) != except);
+        threads.filter_map(|(_, thread)| thread.wake(&self.clock)).chain(self.next_timer()).min()
+    }
+
+    /// Runs the thread `id` for one time slice.
+    fn run_thread(&mut self, id: Id) -> Result<()> {
+        let cpu = self.cpu;
+        let thread = self.thread(id)?;
+        thread.placement.move_to(thread.tracee.0, cpu);
+        thread.spin = None;
+        let (waiting, unhandled) = (thread.waiting.take(), thread.unhandled.take());
+        if matches!(thread.priority, Priority::Preempted { .. }) {
+            thread.priority = Priority::Low;
+            self.note_switch(Switch::Resumed { thread: self.number_of(id) });
+        }
+        // The wait is dropped only after its call, because it may hold a named pipe open.
+        let goes_on = match (waiting, unhandled) {
+            (Some((call, Wait { event: Event::Release { .. }, .. })), _) => {
+                call.tracee.rewind_call(call.registers).map(|()| true)?
+            }
+            (Some((call, Wait { event: Event::Socket(file, _), .. })), _) => {
+                self.resume_on_socket(file);
+                self.handle(call)?
+            }
+            (Some((call, _)), _) | (None, Some(call)) => self.handle(call)?,
+            (None, None) => true,
+        };
+        while goes_on
+            && let Some(call) = self.run_to_call(id)?
+            && self.failure.is_none()
+            && !self.preempts_call(&call)?
+            && !self.lags_before(&call)?
+        {
+            self.patch_if_frequent(&call);
+            self.count_call(&call);
+            if !self.handle(call)? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Handles the system call `call`, and returns whether its thread keeps running.
+    pub(super) fn handle(&mut self, mut call: Syscall) -> Result<bool> {
+        let is_observed = !syscalls::is_unobserved(call.number(), self.rules);
+        if is_observed {
+            self.streams.feed();
+            self.scheduler.count_call();
+        }
+        self.count_work(&call);
+        let action = self.dispatch(&mut call);
+        call.is_resumed = matches!(action, Ok(Action::Stop(_)));
+        let error = action.as_ref().err().copied();
+        if error == Some(nix::Error::EFAULT) {
+            note_secret_memory(call.tracee);
+        }
+        if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, self.rules)) {
+            self.note_denial(Denied::Call(name));
+        }
+        if is_observed {
+            self.refusal = Refusal::after(self.refusal, &call, error, self.rules);
+            self.refused_calls.extend(self.refusal.map(|refusal| refusal.name));
+        }
+        if self.failure.is_some() || !self.threads.contains_key(&call.thread) {
+            return Ok(false);
+        }
+        match action.unwrap_or_else(|error| Action::Return(-(error as i64))) {
+            Action::Pass => return Ok(true),
+            Action::Repeat => return call.tracee.rewind_call(call.registers).map(|()| true),
+            Action::Return(result) => {
+                let is_alone = self.threads.len() == 1 && self.timers.is_empty();
+                return call.answer(result).map(|()| self.scheduler.keeps_slice(is_alone));
+            }
+            Action::Executed(result) => return call.finish(result).map(|()| !is_observed),
+            Action::Polled(result) => {
+                call.answer(result)?;
+                self.count_empty_poll(call.thread)?;
+            }
+            Action::Wait(wait) => self.begin_wait(call, wait)?,
+            Action::Stop(point) => {
+                self.stopped = Some((call.thread, point));
+                self.thread(call.thread)?.unhandled = Some(call);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(super) fn sched_yield(&mut self, _: &mut Syscall) -> Result<Action> {
+        Ok(Action::Polled(0))
+    }
+
+    /// The action that makes `call` wait for `wait`, or return `timed_out` if the deadline has
+    /// passed. A call that has waited before keeps its first deadline.
+    pub(super) fn wait_or(&self, call: &Syscall, mut wait: Wait, timed_out: i64) -> Action {
+        wait.deadline = call.deadline.unwrap_or(wait.deadline);
+        match self.clock.remaining(wait.deadline) {
+            Time::ZERO if call.deadline.is_some() => Action::Return(timed_out),
+            Time::ZERO => Action::Polled(timed_out),
+            _ => Action::Wait(wait),
+        }
+    }
+
+    pub(super) fn count_empty_poll(&mut self, id: Id) -> Result<()> {
+        let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
+        self.scheduler.count_empty_poll(thread, self.clock.now());
+        Ok(())
+    }
+
+    fn begin_wait(&mut self, mut call: Syscall, wait: Wait) -> Result<()> {
+        let thread = self.threads.get_mut(&call.thread).ok_or(nix::Error::ESRCH)?;
+        self.scheduler.count_wait(thread, &wait, &self.clock);
+        thread.may_have_signal |= wait.mask != 0;
+        call.deadline = Some(wait.deadline);
+        thread.waiting = Some((call, wait));
+        Ok(())
+    }
+}
