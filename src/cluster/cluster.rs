@@ -253,6 +253,12 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.set_seconds("step-timeout", time))
     }
 
+    /// Sets for how long a preempted thread may stand still while the clock goes on, as on an
+    /// overloaded machine: from the default of 25 ms to a quarter of the step timeout.
+    pub fn starvation(self, time: Duration) -> Self {
+        self.with(|it| it.set_seconds("starvation", time))
+    }
+
     /// Makes a run vacuous, and no violation, if no step of a client is ok after the recovery.
     pub fn may_stay_unavailable(self) -> Self {
         self.with(|it| it.set("may-stay-unavailable", true))

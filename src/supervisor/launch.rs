@@ -30,6 +30,10 @@ pub enum Rules {
     /// that runs a thread. An `epoll_pwait` that does not wait counts as a poll again, unless the
     /// program is a server of a cluster.
     V4,
+    /// The fifth revision. It differs from `V4` only in runs of `seedbed test`: a step can get any
+    /// number of preemptions, each counts its own passes, and a time slice can end in a loop
+    /// without a system call.
+    V5,
 }
 
 /// The settings with which a program is started: its command line, environment, seed and limits.

@@ -62,6 +62,8 @@
 //! - CPU time and memory are sampled, so the step that exceeds their limits may vary.
 //! - The host's soft limit on open files is raised to its hard limit.
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+mod busy_loops;
 mod cancellation;
 mod devices;
 #[doc(hidden)]

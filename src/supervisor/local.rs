@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use crate::busy_loops::BusyLoops;
 pub use crate::cancellation::cancel_steps_if;
 pub use crate::devices::{Boot, Devices};
 pub use crate::namespace::{
@@ -16,6 +17,7 @@ pub use crate::namespace::{
 pub use crate::output::{Denial, Denied};
 pub use crate::outside::OutsideFiles;
 use crate::platform::{self, Supervisor, WatchdogHandle};
+pub use crate::preemption::{Sample, SyncPoint, crate_of};
 use crate::{Launch, Output, Preemption, Site};
 
 /// Runs `work` on a new tracer thread, while the calling thread enforces the limits.
@@ -54,6 +56,21 @@ impl Tracer {
     /// Loads a program. It runs no instruction before the first step.
     pub fn spawn(&self, launch: &Launch) -> io::Result<LocalProcess> {
         self.spawn_with(launch, Devices::default())
+    }
+
+    /// Makes a run whose time slices can end in busy loops, of which some are `known`. If the run
+    /// needs other loops, one of its programs fails, and `attempt` is called again with those.
+    pub fn with_busy_loops<T>(&self, known: &[Site], attempt: impl Fn(Vec<Site>) -> T) -> T {
+        let mut loops = BusyLoops::new(known.to_vec());
+        loop {
+            let known = loops.known.clone();
+            self.0.replace_busy_loops(Some(loops));
+            let result = attempt(known);
+            loops = self.0.replace_busy_loops(None).expect("each step returns the loops");
+            if !loops.needs_another_attempt() {
+                return result;
+            }
+        }
     }
 
     /// Loads a program on a machine that has `devices`. The program runs no instruction before the
@@ -177,13 +194,14 @@ impl LocalProcess {
         self.0.lose_power();
     }
 
-    /// Adds a pending preemption. At most eight are pending, and a further one replaces the oldest.
+    /// Adds a pending preemption. It may replace older ones.
     pub fn preempt(&mut self, preemption: Preemption) {
         self.0.preempt(preemption);
     }
 }
 
 /// The instructions that some processes of one program have executed.
+#[derive(Clone)]
 pub struct Coverage(platform::Coverage);
 
 /// A coverage of up to 60,000 stops, which take about a second.
@@ -194,8 +212,8 @@ impl Default for Coverage {
 }
 
 impl Coverage {
-    /// A coverage that finds no further code after `stops_max` stops. Each new instruction takes a
-    /// stop, and each indirect jump a few.
+    /// A coverage that finds no further code after `stops_max` stops. Each new branch takes a
+    /// stop, and so does each observed pass of a preemption point.
     pub fn with_stops_max(stops_max: u32) -> Coverage {
         let mut coverage = platform::Coverage::default();
         coverage.stops_max = stops_max;
@@ -207,9 +225,25 @@ impl Coverage {
         self.0.is_exhausted()
     }
 
-    /// Ends the warm-up, during which steps add no instruction to the coverage.
+    /// The number of stops so far.
+    pub fn stops(&self) -> u32 {
+        self.0.stops
+    }
+
+    /// Begins a round, in which passes are counted anew. The first one ends the warm-up, during
+    /// which steps add no instruction to the coverage.
     pub fn begin(&mut self) {
-        self.0.has_begun = true;
+        self.0.begin_round();
+    }
+
+    /// Begins another warm-up, for the processes of a further run.
+    pub fn pause(&mut self) {
+        self.0.has_begun = false;
+    }
+
+    /// The points at which threads have synchronised or shared memory.
+    pub fn sync_points(&self) -> Vec<SyncPoint> {
+        self.0.sync_points()
     }
 
     /// The preemption points among the executed instructions, sorted by address. There are none if

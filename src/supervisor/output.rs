@@ -100,6 +100,9 @@ pub enum Failure {
     /// A step took more than this CPU time, because a loop seems to measure its own speed, and
     /// virtual time does not pass while it computes.
     FrozenClock(Duration),
+    /// The program had more than this number of resident bytes, while a thread that made no system
+    /// call kept another one from running.
+    Starvation(u64),
 }
 
 impl Failure {
@@ -122,7 +125,11 @@ impl Failure {
     pub fn is_supervisor_limit(&self) -> bool {
         matches!(
             self,
-            Self::Blocked | Self::Unsupervised(_) | Self::Spinning(_) | Self::FrozenClock(_)
+            Self::Blocked
+                | Self::Unsupervised(_)
+                | Self::Spinning(_)
+                | Self::FrozenClock(_)
+                | Self::Starvation(_)
         )
     }
 
@@ -158,6 +165,9 @@ impl fmt::Display for Failure {
             }
             Self::LineLimit(lines) => write!(f, "writes more than {lines} lines in one step"),
             Self::MemoryLimit(bytes) => write!(f, "uses more than {} of memory", size(*bytes)),
+            Self::Starvation(bytes) => {
+                write!(f, "fills {} of memory while another thread could run", size(*bytes))
+            }
             Self::Blocked => f.write_str(
                 "waits for something that is not simulated, such as a message queue of POSIX",
             ),

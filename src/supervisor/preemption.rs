@@ -1,5 +1,8 @@
 //! Where a thread is to be preempted, and where threads have switched.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 /// A preemption point: an instruction of a program or of one of its libraries, before which a
@@ -21,6 +24,61 @@ pub struct Site {
     pub function: Option<String>,
     /// Why the instruction is a preemption point.
     pub kind: SiteKind,
+    /// The innermost callers with which a pass counts, without those of a language's runtime. If
+    /// there are none, each pass counts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub callers: Vec<String>,
+}
+
+/// A preemption point at which threads synchronise or share memory, as coverage has observed it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SyncPoint {
+    /// The instruction, with its callers.
+    pub site: Site,
+    /// Whether the instruction is known to be atomic, or follows a system call.
+    pub is_synchronising: bool,
+    /// Whether the instruction follows a system call that may wake or start another thread.
+    pub follows_wake_up: bool,
+    /// The most passes in one round of the coverage.
+    pub passes: u32,
+    /// The number of rounds in which a thread has passed the point.
+    pub rounds: u32,
+    /// Some of the observed passes, and at least one.
+    pub samples: Vec<Sample>,
+    /// The indices of the points at which another thread uses the same memory, if either writes.
+    pub conflicts: BTreeSet<usize>,
+    /// The indices of the points that a thread passes just before or after this one.
+    pub neighbours: BTreeSet<usize>,
+}
+
+/// One observed pass of a [`SyncPoint`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sample {
+    /// The `skips` of a preemption that would have struck this pass.
+    pub skips: u32,
+    /// The last preemptions before the pass, without which a thread may not get there.
+    pub causes: Arc<[Preemption]>,
+}
+
+/// The first crate in the name of a Rust `function`: `moka` for `<&moka::Cache as Clone>::clone`.
+pub fn crate_of(function: &str) -> Option<&str> {
+    function
+        .split_once("::")?
+        .0
+        .rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_')
+        .next()
+}
+
+/// Whether code of the file at `path` belongs to the C library, or by the name of its `function` to
+/// the standard library of Rust, the test harness or the runtime of Go.
+pub(crate) fn is_of_runtime(path: &str, function: Option<&str>) -> bool {
+    const LIBRARIES: [&str; 5] = ["ld", "libc", "libgcc_s", "libpthread", "libstdc++"];
+    const CRATES: [&str; 6] = ["__rustc", "alloc", "core", "seedbed_cluster", "std", "test"];
+    const PREFIXES: [&str; 4] = ["__rust_", "internal/runtime/", "runtime.", "runtime/"];
+    let name = function.unwrap_or_default();
+    stem(path).is_some_and(|stem| LIBRARIES.contains(&stem))
+        || crate_of(name).is_some_and(|name| CRATES.contains(&name))
+        || PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// The name of a file without its version or hash: `libc` for `libc.so.6` and for `libc-2.31.so`.
@@ -33,6 +91,12 @@ impl Site {
     #[doc(hidden)]
     pub fn is_in_file(&self, path: &str) -> bool {
         stem(&self.file) == stem(path)
+    }
+
+    /// Whether the instruction is in the C library, or in the runtime of Rust or Go.
+    #[doc(hidden)]
+    pub fn is_in_runtime(&self) -> bool {
+        is_of_runtime(&self.file, self.function.as_deref())
     }
 }
 
@@ -53,6 +117,10 @@ pub enum SiteKind {
     AfterAtomic,
     /// The instruction follows a system call, such as a write.
     AfterSystemCall,
+    /// The instruction reads memory outside the stack, as an atomic load does.
+    Load,
+    /// The instruction is in a loop that makes no system call.
+    Loop,
 }
 
 /// A request to take the processor from a thread, as an operating system may do at any time.
@@ -69,13 +137,17 @@ pub struct Preemption {
     pub skips: u32,
     /// For how many microseconds the preempted thread does not run.
     pub delay: u32,
+    /// Whether a preemption without a `site` strikes a wait for a futex instead of a write. That
+    /// wait then ends after `delay` without a cause, as POSIX allows.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_spurious_wake_up: bool,
 }
 
 impl Preemption {
     /// A preemption at `site`, which skips `skips` arrivals there and then stops a thread for
     /// `delay` microseconds.
     pub fn new(site: Option<Site>, skips: u32, delay: u32) -> Self {
-        Self { site, skips, delay }
+        Self { site, skips, delay, is_spurious_wake_up: false }
     }
 }
 

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::mpsc::Receiver;
 
+use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
+use crate::preemption::SyncPoint;
 use crate::{Launch, Output, Preemption, Site};
 
 /// A stand-in for the watchdog's handle, which checks no limit.
@@ -33,6 +35,10 @@ impl Tracer {
         _: &Rc<Inputs>,
         _: &mut Zygotes,
     ) -> io::Result<Supervisor> {
+        match *self {}
+    }
+
+    pub fn replace_busy_loops(&self, _: Option<BusyLoops>) -> Option<BusyLoops> {
         match *self {}
     }
 
@@ -69,15 +75,22 @@ impl Supervisor {
 }
 
 /// A stand-in for a program's coverage, which stays empty.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Coverage {
     pub has_begun: bool,
+    pub stops: u32,
     pub stops_max: u32,
 }
 
 impl Coverage {
     pub fn is_exhausted(&self) -> bool {
         self.stops_max == 0
+    }
+
+    pub fn begin_round(&mut self) {}
+
+    pub fn sync_points(&self) -> Vec<SyncPoint> {
+        Vec::new()
     }
 
     pub fn sites(&self) -> Vec<Site> {

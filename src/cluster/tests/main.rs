@@ -4,5 +4,6 @@ mod crashes;
 mod from_cargo;
 mod histories;
 mod oracles;
+mod schedules;
 mod service;
 mod single;

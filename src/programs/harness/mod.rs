@@ -22,7 +22,7 @@
 //! | `one_shot` | a command that runs to its exit |
 //! | `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
-//! | `nemesis`, `transactions`, `preemptions`, `points`, `aim` | what a seed draws |
+//! | `nemesis`, `transactions`, `strategies`, `preemptions`, `points`, `aim` | what a seed draws |
 //! | `verdict`, `outside`, `judges`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
@@ -55,6 +55,7 @@ pub mod shard;
 pub mod show;
 pub mod shrink;
 pub mod store;
+mod strategies;
 pub mod summary;
 pub mod switches;
 pub mod test;

@@ -1,15 +1,17 @@
 //! The preemptions of threads that a seed draws.
 //!
-//! Threads of safe Rust and of Go meet at atomic instructions, and a program has few of these. So
-//! they get a large share of the preemptions. A plain atomic store has no mark that tells it from
-//! other stores, and a data race needs none, so the other stores keep a share, too.
+//! Threads of safe Rust and of Go meet at atomic instructions, among whose passes `strategies`
+//! chooses. A data race needs no such instruction, and the coverage run does not see each conflict
+//! and each caller. So further preemptions are drawn from all executed instructions, by their kinds.
 
 use std::cmp::Reverse;
 
+use seedbed_supervisor::local::Coverage;
 use seedbed_supervisor::{Preemption, Site, SiteKind};
 use serde::{Deserialize, Serialize};
 
 use super::random::Random;
+use super::strategies::{Strategy, SyncPoints};
 use super::time::{MILLISECOND, Time};
 
 /// The number of processors that a node with several of them sees. More would only cost time.
@@ -22,6 +24,8 @@ pub const SHORT_DELAY: Time = 150;
 const LONG_DELAY_MIN: Time = 6 * MILLISECOND;
 /// The maximum duration of a long preemption.
 pub const LONG_DELAY_MAX: Time = 25 * MILLISECOND;
+/// The most time that the preemptions at synchronisation points take which come with one call.
+const CALL_BUDGET: Time = 3 * MILLISECOND;
 /// A long preemption follows the node's previous one after at least `CALM_FACTOR` times its own
 /// duration, so a busy node keeps its speed.
 const CALM_FACTOR: u64 = 10;
@@ -42,6 +46,11 @@ const SHARES: [(Option<SiteKind>, u64); 7] = [
 /// program's atomic instructions. The races in the program's own code need the others.
 const RUNTIME_ONE_IN: u64 = 4;
 
+/// The most preemptions that a single node gets by the kinds of their instructions.
+const BY_KIND_MAX: usize = 8;
+/// The number of calls in one round of a coverage run.
+pub const ROUND_CALLS: usize = 2;
+
 /// A preemption that a plan schedules at a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedPreemption {
@@ -56,7 +65,13 @@ pub struct PlannedPreemption {
 /// The instructions of a program before which a thread may be preempted, as the coverage run finds
 /// them.
 #[derive(Default)]
-pub struct PreemptionPoints(Vec<Site>);
+pub struct PreemptionPoints {
+    /// All such instructions, without callers.
+    instructions: Vec<Site>,
+    sync: SyncPoints,
+    /// The busy loops of the coverage run, which no seed has to find again.
+    pub busy_loops: Vec<Site>,
+}
 
 fn is_in_go_runtime(site: &Site) -> bool {
     let function = site.function.as_deref().unwrap_or_default();
@@ -71,27 +86,116 @@ fn of_any_magnitude(exponent_max: u64, random: &mut Random) -> u64 {
     random.below(1 << exponent)
 }
 
+/// The number of innermost callers that two sites have in common.
+fn common_callers(one: &Site, other: &Site) -> usize {
+    one.callers.iter().zip(&other.callers).take_while(|(one, other)| one == other).count()
+}
+
+fn draw_spurious_wake_up(random: &mut Random) -> Preemption {
+    let mut preemption = Preemption::new(None, of_any_magnitude(4, random) as u32, 0);
+    preemption.is_spurious_wake_up = true;
+    preemption
+}
+
+/// Draws the delays of the `preemptions` of one round, which take at most the time `budget`
+/// together. A delay that is set stays, and those that don't fit are removed.
+fn draw_delays(preemptions: &mut Vec<Preemption>, budget: Time, random: &mut Random) {
+    preemptions.truncate((budget / SHORT_DELAY) as usize);
+    let mut spare = budget - preemptions.len() as Time * SHORT_DELAY;
+    let odds = [2, 4, u64::MAX, u64::MAX][random.index(4)];
+    for preemption in preemptions {
+        let extra = match random.index(4) {
+            _ if preemption.delay > 0 => Time::from(preemption.delay).saturating_sub(SHORT_DELAY),
+            _ if !random.one_in(odds) => 0,
+            // Threads that are preempted later resume earlier.
+            0 => random.below(4 * SHORT_DELAY),
+            // The shortest timers fire meanwhile.
+            1 | 2 => MILLISECOND + random.below(2 * MILLISECOND),
+            // The thread starves.
+            _ => random.below(spare + 1),
+        };
+        let extra = extra.min(spare);
+        spare -= extra;
+        preemption.delay = (SHORT_DELAY + extra) as u32;
+    }
+}
+
+/// Begins the round with this `number` in a coverage run with calls. Returns its preemptions, which
+/// make the code for contention run too.
+pub fn begin_round(coverage: &mut Coverage, number: usize) -> Vec<Preemption> {
+    coverage.begin();
+    if number % 3 != 2 {
+        return Vec::new();
+    }
+    let random = &mut Random::new(number as u64, "coverage");
+    let mut all = SyncPoints::new(coverage.sync_points()).draw(Strategy::Neighbourhood, random);
+    draw_delays(&mut all, CALL_BUDGET, random);
+    all
+}
+
 impl PreemptionPoints {
-    pub fn new(sites: Vec<Site>) -> PreemptionPoints {
-        PreemptionPoints(sites)
+    pub fn of(coverage: &Coverage, busy_loops: &[Site]) -> PreemptionPoints {
+        PreemptionPoints {
+            instructions: coverage.sites(),
+            sync: SyncPoints::new(coverage.sync_points()),
+            busy_loops: busy_loops.to_vec(),
+        }
     }
 
     pub fn count(&self) -> usize {
-        self.0.len()
+        self.instructions.len()
     }
 
     /// Draws one of the points for which `fits` holds, if there is any.
     fn draw_site(&self, fits: &dyn Fn(&Site) -> bool, random: &mut Random) -> Option<Site> {
-        let sites = Vec::from_iter(self.0.iter().filter(|site| fits(site)));
+        let sites = Vec::from_iter(self.instructions.iter().filter(|site| fits(site)));
         sites.get(random.index(sites.len())).copied().cloned()
+    }
+
+    /// Draws all preemptions of a node that runs one closure. They take at most the time `budget`.
+    pub fn draw_for_run(&self, random: &mut Random, budget: Time) -> Vec<Preemption> {
+        let mut all = match random.index(10) {
+            0..2 => self.sync.draw(Strategy::Neighbourhood, random),
+            2..5 => self.sync.draw(Strategy::RarePath, random),
+            5..7 => self.sync.draw(Strategy::RandomWalk, random),
+            7..9 => self.sync.draw(Strategy::Pct, random),
+            _ => Vec::new(),
+        };
+        if all.is_empty() {
+            all.extend((0..=random.index(BY_KIND_MAX)).map(|_| self.draw_by_kind(random, 0)));
+        }
+        draw_delays(&mut all, budget, random);
+        if !random.one_in(3) {
+            let spent: Time = all.iter().map(|it| Time::from(it.delay)).sum();
+            let mut further = self.sync.draw_after_wake_ups(2 + random.below(2), random);
+            further.truncate(((budget - spent) / SHORT_DELAY) as usize);
+            further.iter_mut().for_each(|it| it.delay = SHORT_DELAY as u32);
+            all.extend(further);
+        }
+        all.extend(random.one_in(8).then(|| draw_spurious_wake_up(random)));
+        all
+    }
+
+    /// Draws the preemptions at synchronisation points that come with one call, if any do.
+    pub fn draw_for_call(&self, random: &mut Random) -> Vec<Preemption> {
+        let mut all = match random.index(8) {
+            _ if self.instructions.is_empty() => Vec::new(),
+            0 | 1 => self.sync.draw(Strategy::Neighbourhood, random),
+            2 => self.sync.draw(Strategy::RarePath, random),
+            3 => self.sync.draw(Strategy::Pct, random),
+            4 if random.one_in(2) => return vec![draw_spurious_wake_up(random)],
+            _ => Vec::new(),
+        };
+        draw_delays(&mut all, CALL_BUDGET, random);
+        all
     }
 
     /// Draws a preemption. `calm` is the time since the node's last long preemption, and the new
     /// one can be long only if that time is at least `CALM_FACTOR` times its duration.
-    pub fn draw(&self, random: &mut Random, calm: Time) -> Preemption {
+    pub fn draw_by_kind(&self, random: &mut Random, calm: Time) -> Preemption {
         let mut kinds = SHARES.iter().flat_map(|(kind, share)| (0..*share).map(|_| *kind));
         let kind = kinds.nth(random.index(kinds.clone().count())).flatten();
-        let avoids_runtime = !self.0.is_empty() && !random.one_in(RUNTIME_ONE_IN);
+        let avoids_runtime = !self.instructions.is_empty() && !random.one_in(RUNTIME_ONE_IN);
         let fits =
             |site: &Site| Some(site.kind) == kind && !(avoids_runtime && is_in_go_runtime(site));
         let site = self.draw_site(&fits, random);
@@ -110,33 +214,55 @@ impl PreemptionPoints {
         Preemption::new(site, skips as u32, delay as u32)
     }
 
-    /// Whether the program still has the instruction of `site`, at its offset in its file.
+    /// The points of the kind of `site`, which have callers if `site` has.
+    fn of_same_kind(&self, site: &Site) -> Vec<&Site> {
+        let is_of_kind = |own: &&Site| own.kind == site.kind;
+        match site.callers.is_empty() {
+            true => self.instructions.iter().filter(is_of_kind).collect(),
+            false => self.sync.sites().filter(is_of_kind).collect(),
+        }
+    }
+
+    /// Whether the program still has the instruction of `site`, at its offset in its file and with
+    /// its callers.
     pub fn contains(&self, site: &Site) -> bool {
-        self.0.iter().any(|own| (own.offset, own.code) == (site.offset, site.code))
+        let mut all = self.instructions.iter().chain(self.sync.sites());
+        all.any(|own| {
+            (own.offset, own.code, &own.callers) == (site.offset, site.code, &site.callers)
+        })
     }
 
     /// Whether the program has neither the instruction of `site`, nor a point of its kind in a
-    /// function with its name. The function may have been inlined, or have lost its symbol.
+    /// function with its name and its first caller. Either may have been inlined or renamed.
     pub fn has_lost(&self, site: &Site) -> bool {
-        let is_alike = |own: &Site| own.kind == site.kind && own.function == site.function;
-        !(self.contains(site) || site.function.is_some() && self.0.iter().any(is_alike))
+        let is_alike = |own: &Site| {
+            own.function == site.function && own.callers.first() == site.callers.first()
+        };
+        !(self.contains(site)
+            || site.function.is_some() && self.of_same_kind(site).into_iter().any(is_alike))
     }
 
-    /// The points that may stand for `site` in another build: those of its kind. Those in its
-    /// function come first, then those in its file, and among equals those with similar code.
+    /// The points that may stand for `site` in another build: those of its kind. Those that share
+    /// most functions with it come first, then those in its file, and then those with similar code.
     pub fn substitutes(&self, site: &Site) -> Vec<&Site> {
-        let mut all = Vec::from_iter(self.0.iter().filter(|own| own.kind == site.kind));
+        let mut all = self.of_same_kind(site);
+        let functions = Vec::from_iter(site.function.iter().chain(&site.callers));
         all.sort_by_key(|own| {
-            let is_in_function = own.function.is_some() && own.function == site.function;
+            let shared =
+                own.function.iter().chain(&own.callers).filter(|it| functions.contains(it));
             let similarity = (own.code ^ site.code).trailing_zeros();
-            Reverse((is_in_function, own.is_in_file(&site.file), similarity))
+            Reverse((shared.count(), own.is_in_file(&site.file), similarity))
         });
         all
     }
 
-    /// Draws a point like `site`, which may be from another build of the program: of its kind and
-    /// in its function.
+    /// Draws a point like `site`, which may be from another build of the program: of its kind, in
+    /// its function, and with as many of its callers as possible.
     pub fn draw_similar(&self, site: &Site, random: &mut Random) -> Option<Site> {
-        self.draw_site(&|own| (own.kind, &own.function) == (site.kind, &site.function), random)
+        let mut all = self.of_same_kind(site);
+        all.retain(|own| own.function == site.function);
+        let most = all.iter().map(|own| common_callers(own, site)).max()?;
+        all.retain(|own| common_callers(own, site) == most);
+        Some(all[random.index(all.len())].clone())
     }
 }

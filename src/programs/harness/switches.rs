@@ -20,6 +20,9 @@ fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
 /// A switch in words, such as `thread 2 resumes`.
 pub fn line(switch: &Switch) -> String {
     match switch {
+        Switch::Preempted { thread, by, .. } if by.is_spurious_wake_up => {
+            format!("thread {thread} has a spurious wake-up")
+        }
         Switch::Preempted { thread, by, descriptor } => {
             let seconds = time::in_seconds(by.delay.into());
             let place = place(by.site.as_ref(), *descriptor);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use seedbed_supervisor::disk::{Disk, PowerLoss, Uncovered};
 use seedbed_supervisor::local::{Coverage, Devices, LocalProcess, OutsideFiles, Tracer};
 use seedbed_supervisor::point::Observer;
-use seedbed_supervisor::{Output, Preemption, RealProcess, Site};
+use seedbed_supervisor::{Output, Preemption, RealProcess};
 use seedbed_support::digest::digest_of;
 use serde::{Deserialize, Serialize};
 
@@ -238,13 +238,9 @@ impl<'a> Host<'a> {
         self.coverage = Some(Coverage::default());
     }
 
-    pub fn begin_coverage(&mut self) {
-        self.coverage.iter_mut().for_each(Coverage::begin);
-    }
-
-    /// The preemption points that the coverage run has found.
-    pub fn covered_points(&self) -> Vec<Site> {
-        self.coverage.as_ref().map(Coverage::sites).unwrap_or_default()
+    /// The coverage of the coverage run.
+    pub fn coverage(&mut self) -> &mut Coverage {
+        self.coverage.as_mut().expect("the coverage is prepared")
     }
 
     pub fn set_clock_offset(&mut self, node: usize, milliseconds: i64) {

@@ -27,9 +27,8 @@
 //! - With each call of a burst, the seed draws a preemption point. A thread that reaches it stops
 //!   for 0.15 ms, or for 6 to 25 ms, while the others run. Long stops take at most a tenth of a
 //!   node's time, and show in the highest latencies.
-//! - A coverage run of about 100 calls finds the atomic instructions, the system calls, and the
-//!   instructions that write memory outside the stack. A thread stops just before or after one,
-//!   and seldom in Go's runtime.
+//! - A coverage run of about 100 calls finds the points. Half of the bursts have further
+//!   preemptions, by the strategies of `docs/races.md`.
 //!   A pass says how many preemptions it had, and at how many instructions.
 //!
 //! # Traces

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_supervisor::Site;
 use serde::{Deserialize, Serialize};
 
 use crate::harness::aim::{Aims, Scope};
@@ -70,6 +71,9 @@ pub struct Plan {
     pub interleaving: Option<Interleaving>,
     #[serde(default)]
     pub preemptions: Vec<PlannedPreemption>,
+    /// An instruction of each loop in which a time slice ends without a system call.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub busy_loops: Vec<Site>,
     /// The number of steps after which each node and service stops, if the run is cut; one that is
     /// not listed takes no step. Shrinking cuts off the steps on which a violation does not depend.
     pub cut: Option<BTreeMap<Address, usize>>,
@@ -103,6 +107,7 @@ impl Plan {
             aims: Aims::default(),
             interleaving: Some(Interleaving::of_seed(seed, settings.node_count)),
             preemptions: Vec::new(),
+            busy_loops: points.busy_loops.clone(),
             cut: None,
         };
         plan.add_bursts(points);
@@ -113,6 +118,7 @@ impl Plan {
     /// each call of a burst.
     fn add_bursts(&mut self, points: &PreemptionPoints) {
         let random = &mut Random::new(self.seed, "bursts");
+        let of_strategies = &mut Random::new(self.seed, "strategies");
         let mut calm_since = vec![0; self.nodes];
         let mut first = 0;
         while let Some(&PlannedCall { time, client, .. }) = self.calls.get(first) {
@@ -138,12 +144,18 @@ impl Plan {
                 } else {
                     self.client_nodes[*client]
                 };
-                let preemption = points.draw(random, time - calm_since[node]);
+                let preemption = points.draw_by_kind(random, time - calm_since[node]);
                 if Time::from(preemption.delay) > SHORT_DELAY {
                     calm_since[node] = time;
                 }
                 self.preemptions.push(PlannedPreemption { time, node, preemption });
             }
+            let (node, aimed) = (self.client_nodes[client], points.draw_for_call(of_strategies));
+            self.preemptions.extend(aimed.into_iter().map(|preemption| PlannedPreemption {
+                time,
+                node,
+                preemption,
+            }));
             first += clients.len();
         }
     }

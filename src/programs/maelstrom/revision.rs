@@ -23,10 +23,12 @@ pub enum Revision {
     OutsideWrites,
     /// A disk writes sectors back in any order, and cuts a write short when it fills up.
     Writeback,
+    /// Each preemption counts its own passes, and a time slice can end in a busy loop.
+    TimeSlices,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::Writeback;
+    pub const LATEST: Revision = Revision::TimeSlices;
 
     /// The supervisor's rules in this revision.
     pub fn supervisor(self) -> Rules {
@@ -35,6 +37,7 @@ impl Revision {
             Revision::Preemptions => Rules::V2,
             Revision::SignalFiles => Rules::V3,
             Revision::OutsideWrites | Revision::Writeback => Rules::V4,
+            Revision::TimeSlices => Rules::V5,
         }
     }
 }

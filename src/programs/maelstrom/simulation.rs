@@ -173,26 +173,32 @@ impl Test {
             let aims;
             (aims, simulation.run.points.0) = simulation.aimer.finish();
             let outside = simulation.host.outside();
-            let Simulation { run, made, work, .. } = simulation;
+            let Simulation { run, made, work, plan, .. } = simulation;
             let plan = Plan { calls: made, pins_clients: true, aims, ..plan.clone() };
             Execution { plan, run, stop, inputs: BTreeSet::new(), outside, work }
         })
     }
 
     /// Gives `work` a simulation that is yet to start, on a thread that can supervise its nodes.
+    /// If its run has a busy loop which the plan lacks, `work` is called again.
     fn with_simulation<T: Send>(
         &self,
         program: &Program,
         plan: &Plan,
-        work: impl FnOnce(Simulation<'_>) -> T + Send,
+        work: impl Fn(Simulation<'_>) -> T + Sync,
     ) -> Result<T, String> {
         if self.mode == Mode::RealTime {
             return self.simulation(program, plan, None).map(work);
         }
         // The tracer's thread has its own descriptors, so none may pass to or from it. Its
         // simulation opens and closes all files itself, and `work` returns plain data.
-        with_tracer(|tracer| self.simulation(program, plan, Some(tracer)).map(work))
-            .map_err(|error| format!("the supervisor can't be started: {error}"))?
+        with_tracer(|tracer| {
+            tracer.with_busy_loops(&plan.busy_loops, |busy_loops| {
+                self.simulation(program, &Plan { busy_loops, ..plan.clone() }, Some(tracer))
+                    .map(&work)
+            })
+        })
+        .map_err(|error| format!("the supervisor can't be started: {error}"))?
     }
 
     fn simulation<'a>(

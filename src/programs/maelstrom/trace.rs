@@ -56,7 +56,8 @@ fn number_of(rules: Rules) -> u8 {
         Rules::V1 => 1,
         Rules::V2 => 2,
         Rules::V3 => 3,
-        _ => 4,
+        Rules::V4 => 4,
+        _ => 5,
     }
 }
 
@@ -71,7 +72,8 @@ impl File<Plan, Run> {
             RulesMarker::Current if self.supervisor_revision < Some(3) => Revision::Preemptions,
             RulesMarker::Current if self.supervisor_revision < Some(4) => Revision::SignalFiles,
             RulesMarker::Current if !self.has_writeback => Revision::OutsideWrites,
-            RulesMarker::Current => Revision::Writeback,
+            RulesMarker::Current if self.supervisor_revision < Some(5) => Revision::Writeback,
+            RulesMarker::Current => Revision::TimeSlices,
         };
         match self.supervisor_revision.filter(|it| *it != number_of(revision.supervisor())) {
             Some(other) => Err(format!("the trace is damaged: it can't be of revision {other}")),

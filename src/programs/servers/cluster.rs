@@ -13,8 +13,9 @@ use super::overrides;
 use super::targets::{self, Targets};
 use super::tasks::{self, Host, Tasks};
 use super::template::Placeholders;
+use crate::harness::preemptions::LONG_DELAY_MAX;
 use crate::harness::settings::{NODES_MAX, Settings};
-use crate::harness::time::Time;
+use crate::harness::time::{self, Time};
 
 /// The path at which each node sees its own folder.
 pub const OWN_FOLDER: &str = "/seedbed/node";
@@ -116,6 +117,8 @@ pub struct Cluster {
     pub step_timeout: Time,
     /// Whether nodes see several processors, and threads are preempted.
     pub has_preemptions: bool,
+    /// The time for which a preempted thread may stand still, if that exceeds the default.
+    pub starvation: Option<Time>,
     /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
     /// given.
     pub latencies: Vec<u16>,
@@ -365,6 +368,21 @@ impl Source {
     }
 }
 
+/// The `starvation` of `file`. Fails if it has no effect, or would make a step seem to hang.
+fn starvation(file: &File) -> Result<Option<Time>, String> {
+    const SECONDS_MAX: f64 = 3_600.0;
+    let Some(seconds) = file.starvation else { return Ok(None) };
+    let least = time::in_seconds(LONG_DELAY_MAX);
+    let most = SECONDS_MAX.min(file.step_timeout.unwrap_or(STEP_SECONDS) / 4.0);
+    if !file.preemptions {
+        Err("`starvation` has no effect without `preemptions = true`".to_owned())
+    } else if (least..=most).contains(&seconds) {
+        Ok(Some(time::from_seconds(seconds)))
+    } else {
+        Err(format!("`starvation` must be from {least} to {most} s, with this step timeout"))
+    }
+}
+
 impl Cluster {
     pub fn new(source: Source, settings: &Settings) -> Result<Cluster, String> {
         Cluster::of(&source, settings).map_err(|reason| source.error(reason))
@@ -402,6 +420,7 @@ impl Cluster {
             recovery: duration("recovery", file.recovery.unwrap_or(RECOVERY_SECONDS))?,
             step_timeout: duration("step-timeout", file.step_timeout.unwrap_or(STEP_SECONDS))?,
             has_preemptions: file.preemptions,
+            starvation: starvation(&file)?,
             latencies: file.latencies.clone(),
             required_assertions: file.required_assertions.clone(),
             file_system: file.file_system,

@@ -30,6 +30,8 @@ pub struct File {
     /// Whether nodes see several processors, and the threads of servers are preempted.
     #[serde(default)]
     pub preemptions: bool,
+    /// The seconds for which a preempted thread may stand still.
+    pub starvation: Option<f64>,
     /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
     /// given.
     #[serde(default)]

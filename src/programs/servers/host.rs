@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
-use seedbed_supervisor::local::{Mount, Namespace};
+use seedbed_supervisor::local::{Coverage, Mount, Namespace};
 use seedbed_supervisor::{Launch, Rules};
 
 use super::assertions;
@@ -41,12 +41,15 @@ pub struct Prepared {
     pub supervisor_failure: Option<String>,
 }
 
-/// What the coverage run has found.
+/// The most stages that the coverage of a cluster has.
+pub const STAGES: usize = 4;
+
+/// What the coverage runs up to one stage have found.
 pub struct Covered {
     /// The preemption points of each program, by the `group` of its nodes.
     pub points: BTreeMap<usize, PreemptionPoints>,
-    /// Whether a program executes more code than the coverage run has followed.
-    pub is_partial: bool,
+    /// The coverage of each program, which the next stage extends.
+    pub coverage: BTreeMap<usize, Coverage>,
 }
 
 /// The programs of a cluster's commands, as they were found on this machine.
@@ -55,8 +58,8 @@ pub struct Commands {
     programs: BTreeMap<(usize, String), Vec<String>>,
     /// What the setups have left; `None` if the cluster has none.
     pub prepared: Option<Prepared>,
-    /// What the coverage run has found, once a seed has needed it.
-    pub covered: OnceLock<Result<Covered, String>>,
+    /// What each stage of the coverage has found, once a seed has needed it.
+    pub covered: [OnceLock<Result<Covered, String>>; STAGES],
 }
 
 /// The words that start the program `name` of a node, which is looked for in the node's `PATH`, and
@@ -97,7 +100,7 @@ impl Commands {
             let program = find_program(cluster, &cluster.nodes[node], &command[0])?;
             programs.insert((node, command[0].clone()), program);
         }
-        Ok(Commands { programs, prepared: None, covered: OnceLock::new() })
+        Ok(Commands { programs, prepared: None, covered: Default::default() })
     }
 
     /// How to start `command`, one of those of `node`, in `folder` and under the rules of
@@ -119,7 +122,11 @@ impl Commands {
         if cluster.has_preemptions {
             launch.processors = SEVERAL_PROCESSORS;
         }
-        launch.rules = if revision == Revision::First { Rules::V3 } else { Rules::V4 };
+        launch.rules = match revision {
+            Revision::First => Rules::V3,
+            Revision::Recovery | Revision::Writeback => Rules::V4,
+            Revision::TimeSlices => Rules::V5,
+        };
         launch
     }
 }

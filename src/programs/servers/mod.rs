@@ -16,10 +16,10 @@
 //! - A machine has been up for a minute to ten days when a run begins, and for 2 to 20 seconds when
 //!   its server starts after a power loss.
 //! - One in 12 calls begins a burst of up to four simultaneous calls.
-//! - With `preemptions`, one in 3 calls does so. Each call brings two preemptions, at any server.
-//!   For 2 ms, that server then takes the packets together that arrive within 0.3 ms. Without
-//!   servers, the clients get the preemptions, and without a load, up to eight at the beginning.
-//!   Seed 0 preempts only before writes, and so needs no coverage run.
+//! - With `preemptions`, one in 3 calls does so. Each call brings preemptions at any server, as
+//!   `docs/races.md` describes. For 2 ms, that server then takes the packets together that arrive
+//!   within 0.3 ms. Without servers, the clients get the preemptions. If they have no load either,
+//!   no thread lags and no sync is slow.
 //! - A TCP sender blocks when 128 KiB are unacknowledged. A write of up to 1,448 bytes stays whole.
 //!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
 //!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.
@@ -87,7 +87,6 @@ use crate::harness::time::{self, MILLISECOND};
 use crate::harness::verdict::{Stop, Verdict};
 use cluster::Cluster;
 pub use host::Commands;
-use host::Covered;
 use plan::Plan;
 use revision::Revision;
 use run::Run;
@@ -151,9 +150,9 @@ impl Test {
         Ok(["gdb".into(), program, path])
     }
 
-    /// What the coverage run has found. The first call makes that run.
-    fn covered<'a>(&self, commands: &'a Commands) -> Result<&'a Covered, String> {
-        Ok(commands.covered.get_or_init(|| simulation::cover(self, commands)).as_ref()?)
+    /// Whether threads are preempted in a run that has only its final calls, as a single node has.
+    fn is_one_round(&self) -> bool {
+        self.cluster.has_preemptions && self.settings.rate == 0.0
     }
 
     /// Whether clients make final calls after the recovery.
@@ -189,7 +188,10 @@ impl test::Test for Test {
         let mut plan = Plan::of_seed(&self.cluster, self.workload.as_ref(), &self.settings, seed);
         // The first seed shows a shallow bug before the coverage run has taken its time.
         match self.cluster.has_preemptions && seed > 0 {
-            true => plan.add_preemptions(&self.cluster, &self.covered(commands)?.points),
+            true => plan.add_preemptions(
+                &self.cluster,
+                &self.covered(commands, self.stage_of(seed))?.points,
+            ),
             false => plan.add_preemptions(&self.cluster, &BTreeMap::new()),
         }
         Ok(plan)

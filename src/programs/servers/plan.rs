@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_supervisor::Site;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -10,7 +11,9 @@ use super::faults::{self, Fault};
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
 use crate::harness::plan::{self, Period, PlannedFault};
-use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
+use crate::harness::preemptions::{
+    LONG_DELAY_MAX, PlannedPreemption, PreemptionPoints, SHORT_DELAY,
+};
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, SECONDS_MAX, Settings};
 use crate::harness::time::{self, MILLISECOND, Time};
@@ -19,10 +22,8 @@ use crate::harness::time::{self, MILLISECOND, Time};
 const BURST_ONE_IN: u64 = 12;
 /// In a cluster with preemptions, one in `RACY_BURST_ONE_IN` calls begins a burst.
 const RACY_BURST_ONE_IN: u64 = 3;
-/// The number of preemptions that come with each call.
+/// The number of preemptions that come with each call, and that are drawn by their kinds.
 const PREEMPTIONS_PER_CALL: usize = 2;
-/// The most preemptions in a run without a load, which all become pending at its beginning.
-const PREEMPTIONS_WITHOUT_LOAD: usize = 8;
 /// The most calls in one burst.
 const BURST_MAX: usize = 4;
 
@@ -57,6 +58,9 @@ pub struct Plan {
     pub aims: Aims,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub preemptions: Vec<PlannedPreemption>,
+    /// An instruction of each loop in which a time slice ends without a system call.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub busy_loops: Vec<Site>,
     /// The mean latency of packets, unless it is that of the settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Time>,
@@ -88,6 +92,7 @@ impl Plan {
             faults: Vec::new(),
             aims: Aims::default(),
             preemptions: Vec::new(),
+            busy_loops: Vec::new(),
             latency: self.latency,
         }
     }
@@ -112,8 +117,8 @@ impl Plan {
         }
     }
 
-    /// Adds the preemptions that come with each call. `points` has the preemption points of each
-    /// program, as far as they are known.
+    /// Adds the preemptions that come with each call, or without calls at the beginning. `points`
+    /// has the preemption points of each program, as far as they are known.
     pub fn add_preemptions(
         &mut self,
         cluster: &Cluster,
@@ -124,21 +129,40 @@ impl Plan {
         if nodes.is_empty() {
             return;
         }
-        let mut times =
-            Vec::from_iter(self.calls.iter().flat_map(|it| [it.time; PREEMPTIONS_PER_CALL]));
-        if times.is_empty() {
-            times = vec![0; 1 + random.index(PREEMPTIONS_WITHOUT_LOAD)];
-        }
         let (mut last_long, none) = (BTreeMap::new(), PreemptionPoints::default());
-        for time in times {
+        self.busy_loops.clone_from(&points.values().next().unwrap_or(&none).busy_loops);
+        let draw_node = |random: &mut Random| {
             let node = nodes.start + random.index(nodes.len());
-            let calm = last_long.get(&node).map_or(Time::MAX, |last| time - last);
-            let preemption =
-                points.get(&cluster.nodes[node].group).unwrap_or(&none).draw(random, calm);
-            if Time::from(preemption.delay) > SHORT_DELAY {
-                last_long.insert(node, time);
+            (node, points.get(&cluster.nodes[node].group).unwrap_or(&none))
+        };
+        let mut add = |time, node, preemption| {
+            self.preemptions.push(PlannedPreemption { time, node, preemption })
+        };
+        if self.calls.is_empty() {
+            let ((node, points), budget) =
+                (draw_node(random), cluster.starvation.unwrap_or(LONG_DELAY_MAX));
+            points.draw_for_run(random, budget).into_iter().for_each(|it| add(0, node, it));
+        }
+        let of_strategies = &mut Random::new(self.seed, "strategies");
+        // Long delays would add up for a call that waits behind others, so only one call has them.
+        let starved = self.calls.get(of_strategies.index(self.calls.len())).map(|call| call.time);
+        let mut starvation = cluster.starvation;
+        for &PlannedCall { time, .. } in &self.calls {
+            for _ in 0..PREEMPTIONS_PER_CALL {
+                let (node, points) = draw_node(random);
+                let calm = last_long.get(&node).map_or(Time::MAX, |last| time - last);
+                let preemption = points.draw_by_kind(random, calm);
+                if Time::from(preemption.delay) > SHORT_DELAY {
+                    last_long.insert(node, time);
+                }
+                add(time, node, preemption);
             }
-            self.preemptions.push(PlannedPreemption { time, node, preemption });
+            let (node, points) = draw_node(of_strategies);
+            let all = match starvation.take_if(|_| Some(time) == starved) {
+                Some(budget) => points.draw_for_run(of_strategies, budget),
+                None => points.draw_for_call(of_strategies),
+            };
+            all.into_iter().for_each(|it| add(time, node, it));
         }
     }
 
@@ -177,6 +201,7 @@ impl Plan {
             faults,
             aims,
             preemptions: Vec::new(),
+            busy_loops: Vec::new(),
             latency: latency
                 .filter(|_| settings.latency == 0)
                 .map(|it| Time::from(*it) * MILLISECOND),

@@ -17,8 +17,10 @@ pub enum Revision {
     Recovery,
     /// A disk writes sectors back in any order, and cuts a write short when it fills up.
     Writeback,
+    /// Each preemption counts its own passes, and a time slice can end in a busy loop.
+    TimeSlices,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::Writeback;
+    pub const LATEST: Revision = Revision::TimeSlices;
 }

@@ -53,8 +53,8 @@ impl Test {
     /// The plan under the schedule `number`. Schedule 0 is the plan's own, as far as the programs
     /// still have its preemption points. A cut run goes on to its end, since its violation may now
     /// come later.
-    fn schedule(&self, commands: &Commands, plan: &Plan, number: u32) -> Result<Plan, String> {
-        let mut plan = Plan { is_cut: false, ..plan.clone() };
+    fn schedule(&self, commands: &Commands, own: &Plan, number: u32) -> Result<Plan, String> {
+        let mut plan = Plan { is_cut: false, ..own.clone() };
         if number > 0 {
             plan.seed = digest_of(&(plan.seed, "schedule", number));
         }
@@ -63,7 +63,7 @@ impl Test {
             let (preemption, group) =
                 (&mut planned.preemption, self.cluster.nodes[planned.node].group);
             if let Some(site) = &preemption.site
-                && let Some(points) = self.covered(commands)?.points.get(&group)
+                && let Some(points) = self.covered_for(commands, own)?.points.get(&group)
                 && (number > 0 || !points.contains(site))
             {
                 preemption.site = if points.has_lost(site) {
@@ -97,7 +97,7 @@ impl Test {
         for planned in &plan.preemptions {
             let group = self.cluster.nodes[planned.node].group;
             if let Some(site) = &planned.preemption.site
-                && let Some(points) = self.covered(commands)?.points.get(&group)
+                && let Some(points) = self.covered_for(commands, plan)?.points.get(&group)
                 && points.has_lost(site)
             {
                 most = most.max(Some(points.substitutes(site).len() as u32));

@@ -6,6 +6,7 @@
 use super::plan::Plan;
 use super::{Test, Trace};
 use crate::harness::plan::{Period, Plan as _};
+use crate::harness::preemptions::SHORT_DELAY;
 use crate::harness::shrink::{self, GAP_MIN, Measure, Shrink, Size, Variant};
 use crate::harness::time::{MILLISECOND, Time};
 
@@ -65,6 +66,7 @@ impl Shrink for Test {
                 break;
             }
         }
+        simplify_preemptions(shrinker);
         shrinker.best.from = format!("seed {seed}, shrunk");
     }
 }
@@ -87,6 +89,24 @@ fn keep_needed_preemptions(shrinker: &mut Shrinker<'_>) {
         let kept = &happened[happened.len().saturating_sub(KEPT[number])..];
         plan.preemptions.retain(|planned| kept.contains(&planned.preemption));
     });
+}
+
+/// Removes each preemption that only this order of the threads needs, and shortens the others.
+fn simplify_preemptions(shrinker: &mut Shrinker<'_>) {
+    let remove = |plan: &mut Plan, index: usize| drop(plan.preemptions.remove(index));
+    let shorten = |plan: &mut Plan, index: usize| {
+        let delay = &mut plan.preemptions[index].preemption.delay;
+        *delay = (*delay).min(SHORT_DELAY as u32);
+    };
+    loop {
+        let (count, variants) =
+            (shrinker.best.plan.preemptions.len(), variants(&shrinker.best.plan));
+        if shrinker.try_changes(count, &variants, &remove).is_none()
+            && shrinker.try_changes(count, &[], &shorten).is_none()
+        {
+            return;
+        }
+    }
 }
 
 /// Tries to end the load as soon as the violation is complete. If nothing can undo the violation,

@@ -8,6 +8,7 @@ mod aimed;
 mod clients;
 mod contacts;
 mod core_file;
+mod coverage;
 mod final_calls;
 mod health;
 mod injection;
@@ -19,7 +20,6 @@ mod preemptions;
 mod tasks;
 
 pub use core_file::write_core;
-pub use preemptions::cover;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher;
@@ -256,17 +256,21 @@ fn simulate(
     })
 }
 
-/// Calls `work` with a new simulation of `plan`, and with the folder of its run.
+/// Calls `work` with a new simulation of `plan`, and with the folder of its run. If that run has
+/// a busy loop which the plan lacks, `work` is called again.
 fn with_simulation<T: Send>(
     test: &Test,
     commands: &Commands,
     plan: &Plan,
-    work: impl FnOnce(Simulation<'_>, &Path) -> T + Send,
+    work: impl Fn(Simulation<'_>, &Path) -> T + Sync,
 ) -> Result<T, String> {
-    let unwritable = |error| format!("the nodes' folders can't be created: {error}");
-    let folder = scratch::folder().map_err(unwritable)?;
+    let unwritable =
+        |error: std::io::Error| format!("the nodes' folders can't be created: {error}");
     let simulate = |tracer: &Tracer| {
-        Ok(work(Simulation::new(test, commands, plan, tracer, folder.path())?, folder.path()))
+        tracer.with_busy_loops(&plan.busy_loops, |busy_loops| {
+            let (plan, folder) = (&Plan { busy_loops, ..plan.clone() }, scratch::folder()?);
+            Ok(work(Simulation::new(test, commands, plan, tracer, folder.path())?, folder.path()))
+        })
     };
     // The tracer's thread has its own descriptors, so none may pass to or from it. `simulate`
     // captures only paths and plain data, and its result has no file.

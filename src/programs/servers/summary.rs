@@ -191,7 +191,9 @@ impl Summarize for Test {
             ),
             packets: run.packets,
             is_coverage_partial: plan.preemptions.iter().any(|it| it.preemption.site.is_some())
-                && self.covered(commands).is_ok_and(|covered| covered.is_partial),
+                && self
+                    .covered(commands, 0)
+                    .is_ok_and(|it| it.coverage.values().any(|it| it.is_exhausted())),
             preemptions: run.preemptions().count() as u64,
             exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
             left: of_run(&mut exits().filter(|it| matches!(role(it), Role::Client))),

@@ -161,7 +161,10 @@ impl Store for Test {
     }
 
     fn points_of<'a>(&self, commands: &'a Commands, node: usize) -> Option<&'a PreemptionPoints> {
-        self.covered(commands).ok()?.points.get(&self.cluster.nodes[node].group)
+        self.covered(commands, self.stage_of(u64::MAX))
+            .ok()?
+            .points
+            .get(&self.cluster.nodes[node].group)
     }
 
     fn are_calls_served(run: &Run) -> bool {

@@ -43,6 +43,7 @@ enum Map {
 }
 
 /// A partly decoded instruction of x86-64.
+#[derive(Clone)]
 pub(super) struct Instruction {
     address: u64,
     /// The code from `address` on. Zeros follow it, so that decoding garbage stays in bounds.
@@ -193,14 +194,12 @@ impl Instruction {
         writes_operand && !self.is_thread_local && self.bytes[self.operands] >> 6 != 3
     }
 
-    /// Whether the instruction [is a store](Self::is_store) to memory that is not near the top of
-    /// the thread's stack.
-    pub fn is_shared_store(&self, registers: &user_regs_struct) -> bool {
+    /// Whether the instruction's memory operand is near the top of the thread's stack.
+    pub fn is_on_stack(&self, registers: &user_regs_struct) -> bool {
         const RED_ZONE: u64 = 128;
         const FRAMES: u64 = 2048;
-        let is_on_stack =
+        let is_near =
             |address: u64| address.wrapping_sub(registers.rsp).wrapping_add(RED_ZONE) < FRAMES;
-        self.is_store()
-            && self.operand_address(registers).is_some_and(|address| !is_on_stack(address))
+        self.operand_address(registers).is_some_and(is_near)
     }
 }

@@ -65,19 +65,32 @@ impl Mapping {
     }
 }
 
-/// A cache of the executable mappings of one process.
+/// A cache of the mappings of one process.
 #[derive(Default)]
-pub(super) struct Mappings(Vec<Mapping>);
+pub(super) struct Mappings {
+    code: Vec<Mapping>,
+    /// The private, read-only mappings of files.
+    constants: Vec<Range<u64>>,
+}
 
 impl Mappings {
+    /// Whether `address` was in a read-only part of a file, when new code was last located.
+    pub fn is_constant(&self, address: u64) -> bool {
+        self.constants.iter().any(|addresses| addresses.contains(&address))
+    }
+
     /// The position in an executable or a library from which the instruction at `address` comes;
     /// `None` for other code.
     pub fn locate(&mut self, tracee: Tracee, address: u64) -> Option<FilePosition> {
         let contains = |mapping: &Mapping| mapping.addresses.contains(&address);
-        if !self.0.iter().any(contains) {
-            self.0 = regions(tracee).into_iter().filter_map(Mapping::of).collect();
+        if !self.code.iter().any(contains) {
+            let all = regions(tracee);
+            let is_constant = |it: &&Region| it.access == "r--p" && it.name.starts_with('/');
+            self.constants =
+                all.iter().filter(is_constant).map(|it| it.addresses.clone()).collect();
+            self.code = all.into_iter().filter_map(Mapping::of).collect();
         }
-        let Mapping { addresses, start } = self.0.iter().find(|mapping| contains(mapping))?;
+        let Mapping { addresses, start } = self.code.iter().find(|mapping| contains(mapping))?;
         let start = start.clone()?;
         Some(FilePosition { offset: start.offset + (address - addresses.start), ..start })
     }

@@ -8,11 +8,13 @@
 mod abi;
 mod affinity;
 mod breakpoints;
+mod callers;
 mod clock;
 mod core_file;
 mod coverage;
 mod credentials;
 mod descriptor_passing;
+mod displaced;
 mod file_cache;
 mod initial_stack;
 mod injection;
@@ -35,6 +37,7 @@ mod tracer_error;
 mod watchdog;
 mod zygotes;
 
+use std::cell::RefCell;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -45,6 +48,7 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 
+use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
 use crate::time::Time;
 use crate::{Failure, Launch, Output, Preemption};
@@ -64,6 +68,8 @@ pub(crate) struct Tracer {
     /// The watchdog's handle, in which the tracer announces each step.
     watchdog_handle: WatchdogHandle,
     affinity: Rc<Affinity>,
+    /// The busy loops of the current run, if its time slices may end in them.
+    busy_loops: Rc<RefCell<Option<BusyLoops>>>,
 }
 
 impl Tracer {
@@ -74,7 +80,7 @@ impl Tracer {
         // Each program takes a dozen descriptors or more, and the usual soft limit is 1,024.
         let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
         let _ = setrlimit(Resource::RLIMIT_NOFILE, hard, hard);
-        Ok(Self { watchdog_handle, affinity: Rc::new(Affinity::new()) })
+        Ok(Self { watchdog_handle, affinity: Rc::new(Affinity::new()), busy_loops: Rc::default() })
     }
 
     pub fn spawn(&self, launch: &Launch, devices: Devices) -> io::Result<Supervisor> {
@@ -90,6 +96,10 @@ impl Tracer {
         zygotes: &mut Zygotes,
     ) -> io::Result<Supervisor> {
         Ok(self.supervise(launch, zygotes.start(launch, devices, inputs)?))
+    }
+
+    pub fn replace_busy_loops(&self, loops: Option<BusyLoops>) -> Option<BusyLoops> {
+        self.busy_loops.replace(loops)
     }
 
     fn supervise(&self, launch: &Launch, kernel: Kernel) -> Supervisor {
@@ -183,10 +193,15 @@ impl Supervisor {
         let (now, clock_offset, cpu_max) =
             (Time::since_start(now), self.clock_offset, self.cpu_max);
         self.tracer.watchdog_handle.begin_step(&self.watchdog, cpu_max);
-        let mut output = kernel.step(Step { now, clock_offset, cpu, cpu_max }, coverage);
+        let busy_loops = &mut self.tracer.busy_loops.borrow_mut();
+        let mut output =
+            kernel.step(Step { now, clock_offset, cpu, cpu_max, busy_loops }, coverage);
         self.tracer.watchdog_handle.end_step();
         output.failure = self.watchdog.failure_of_step(&output);
         if let Some(failure) = &output.failure {
+            busy_loops
+                .iter_mut()
+                .for_each(|it| it.has_reached_limit |= failure.is_resource_limit());
             output.wake = None;
             self.kernel = Err(failure.clone());
         }

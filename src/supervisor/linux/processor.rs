@@ -129,7 +129,7 @@ fn search(file: File) -> Option<Vec<Patch>> {
         let code = image.read(segment.p_vaddr, segment.p_filesz)?;
         let all = [(&CPUID[..], CPUID_TRAP), (&RANDOM, RANDOM_TRAP), (&CLONE3, CLONE3_TRAP)];
         for (opcode, trap) in all {
-            for index in memchr::memmem::find_iter(&code, opcode) {
+            for index in occurrences(&code, opcode) {
                 let address = segment.p_vaddr.wrapping_add(index as u64);
                 let start = image.start_of_function(&functions, address);
                 let start = start.and_then(|start| start.checked_sub(segment.p_vaddr));
@@ -141,6 +141,21 @@ fn search(file: File) -> Option<Vec<Patch>> {
         }
     }
     Some(patches)
+}
+
+/// The indices at which `code` has `bytes`, which are at least two. A library's search takes half a
+/// second for a test program, since a user's build does not optimise it.
+fn occurrences(code: &[u8], bytes: &[u8]) -> Vec<usize> {
+    let (start, mut indices) = (u16::from(bytes[0]) << 8 | u16::from(bytes[1]), Vec::new());
+    let (mut last_two, mut rest) = (0_u16, code);
+    while let [byte, later @ ..] = rest {
+        (last_two, rest) = (last_two << 8 | *byte as u16, later);
+        if last_two == start {
+            let index = code.len() - rest.len() - 2;
+            indices.extend(code[index..].starts_with(bytes).then_some(index));
+        }
+    }
+    indices
 }
 
 /// Whether the bytes at `index` in the function that begins `code` are the opcode of an instruction

@@ -7,10 +7,10 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
-use iced_x86::{Decoder, DecoderOptions, Register};
+use iced_x86::{Decoder, DecoderOptions, Mnemonic, OpKind, Register};
 
 use super::instruction::{Flow, Instruction};
-use super::mappings::{Region, regions};
+use super::mappings::{FilePosition, Region, regions};
 use super::symbols::Symbols;
 use super::tracee::Tracee;
 use crate::{Site, SiteKind};
@@ -46,32 +46,68 @@ fn points_in(start: u64, code: &[u8], size: u64, kind: SiteKind) -> Vec<Location
         let (address, rest) = (start + decoded.ip(), &code[decoded.ip() as usize..]);
         let Some(bytes) = rest.first_chunk().filter(|_| decoded.ip() < size) else { break };
         let instruction = Instruction::decode(address, rest);
-        let is_shared_store = instruction.is_store() && decoded.memory_base() != Register::RSP;
-        previous = kind_of(&instruction, is_shared_store, previous);
-        if previous == Some(kind) {
+        let own = kind_of(&instruction, &decoded);
+        let as_follower = kind_after(std::mem::replace(&mut previous, own), &instruction);
+        if own.or(as_follower) == Some(kind) || kind == SiteKind::Load && is_load(&decoded) {
             points.push(Location { address, code: u64::from_le_bytes(*bytes) });
         }
     }
     points
 }
 
-/// The kind of preemption point that `instruction` is, if the one before it is of the kind
-/// `previous`.
+/// The kind of preemption point that `instruction` is by itself, unless it is only a load.
 pub(super) fn kind_of(
     instruction: &Instruction,
-    is_shared_store: bool,
-    previous: Option<SiteKind>,
+    whole: &iced_x86::Instruction,
 ) -> Option<SiteKind> {
-    match (instruction.flow(), previous) {
-        (Flow::SystemCall { .. }, _) => Some(SiteKind::SystemCall),
-        (Flow::Unsteppable { .. }, _) => None,
+    match instruction.flow() {
+        Flow::SystemCall { .. } => Some(SiteKind::SystemCall),
+        Flow::Unsteppable { .. } => None,
         _ if instruction.is_atomic() => Some(SiteKind::Atomic),
-        _ if is_shared_store => Some(SiteKind::Store),
-        (_, Some(SiteKind::Store)) => Some(SiteKind::AfterStore),
-        (_, Some(SiteKind::Atomic)) => Some(SiteKind::AfterAtomic),
-        (_, Some(SiteKind::SystemCall)) => Some(SiteKind::AfterSystemCall),
+        _ => (instruction.is_store() && whole.memory_base() != Register::RSP)
+            .then_some(SiteKind::Store),
+    }
+}
+
+/// The kind of preemption point that `instruction` is because it follows one of the kind `previous`.
+pub(super) fn kind_after(
+    previous: Option<SiteKind>,
+    instruction: &Instruction,
+) -> Option<SiteKind> {
+    match (previous?, instruction.flow()) {
+        (_, Flow::SystemCall { .. } | Flow::Unsteppable { .. }) => None,
+        _ if instruction.is_atomic() => None,
+        (SiteKind::Store, _) => Some(SiteKind::AfterStore),
+        (SiteKind::Atomic, _) => Some(SiteKind::AfterAtomic),
+        (SiteKind::SystemCall, _) => Some(SiteKind::AfterSystemCall),
         _ => None,
     }
+}
+
+/// Whether `whole` may be what a compiler makes of an atomic load.
+pub(super) fn is_load(whole: &iced_x86::Instruction) -> bool {
+    use Mnemonic::{Add, And, Cmp, Mov, Movsx, Movsxd, Movzx, Or, Sub, Test, Xor};
+    let reads = match whole.mnemonic() {
+        Cmp | Test if whole.op0_kind() == OpKind::Memory => true,
+        Add | And | Cmp | Mov | Movsx | Movsxd | Movzx | Or | Sub | Xor => {
+            whole.op1_kind() == OpKind::Memory
+        }
+        _ => false,
+    };
+    reads && whole.memory_base() != Register::RSP && whole.segment_prefix() == Register::None
+}
+
+/// The site of the instruction at `location`, which is at `position` in the file with `symbols`.
+pub(super) fn describe(
+    symbols: &Symbols,
+    position: &FilePosition,
+    Location { address, code }: Location,
+    kind: SiteKind,
+) -> Site {
+    let file = position.path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let offset = symbols.address(position.offset);
+    let function = symbols.function(offset);
+    Site { address, code, file, offset, function, kind, callers: Vec::new() }
 }
 
 /// The points of the kind of `site` in the functions with its name: those with its bytes, or else

@@ -5,7 +5,7 @@
 //! that it can't leave by itself. It is left in the least state of that cycle, which does not
 //! depend on when it was interrupted. Otherwise the steps are only a slow way to run it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use nix::Result;
 use nix::libc::user_regs_struct;
@@ -30,6 +30,31 @@ fn state(registers: &user_regs_struct) -> State {
     let user_regs_struct { r8, r9, r10, r11, r12, r13, r14, r15, eflags, .. } = *registers;
     let flags = eflags & STATUS_FLAGS;
     [rip, flags, rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
+}
+
+/// For each breakpoint, the registers with which a thread has last passed it, and how often in a
+/// row. A thread that spins through a breakpoint stops too often for the watchdog to notice it.
+#[derive(Default)]
+pub(super) struct Repetitions(BTreeMap<u64, (State, u32)>);
+
+impl Repetitions {
+    /// Counts a pass with `registers`, and returns whether a probe is worth its cost now.
+    pub fn are_suspicious(&mut self, registers: &user_regs_struct) -> bool {
+        let (last, count) = self.0.entry(registers.rip).or_default();
+        let is_same = std::mem::replace(last, state(registers)) == *last;
+        *count = if is_same { *count + 1 } else { 0 };
+        matches!(count, 16 | 256)
+    }
+}
+
+/// How far a probe single-steps a thread.
+#[derive(Clone, Copy)]
+pub(super) struct Reach<'a> {
+    /// The most instructions of a cycle.
+    pub steps: usize,
+    /// The breakpoints that the thread may pass uncounted. Such a probe must begin at the same
+    /// instruction in each run.
+    pub passed: Option<&'a Repetitions>,
 }
 
 /// The memory that a spinning thread uses: each block's address and contents.
@@ -66,12 +91,12 @@ struct Round {
     has_operand: bool,
 }
 
-/// Single-steps `tracee` until its registers are as they were, for at most `steps_max`
-/// instructions. If they don't recur, the inner error is the result of the probe.
+/// Single-steps `tracee` until its registers are as they were, within `reach`.
+/// If they don't recur, the inner error is the result of the probe.
 fn go_round(
     tracee: Tracee,
     breakpoints: &Breakpoints,
-    steps_max: usize,
+    reach: Reach<'_>,
 ) -> Result<std::result::Result<Round, Probe>> {
     let mut round = Round { states: Vec::new(), blocks: BTreeSet::new(), has_operand: false };
     loop {
@@ -82,8 +107,9 @@ fn go_round(
         let instruction = breakpoints.instruction(tracee, registers.rip).filter(|instruction| {
             !matches!(instruction.flow(), Flow::SystemCall { .. } | Flow::Unsteppable { .. })
                 && !instruction.has_hidden_operand()
-                && !breakpoints.contains(registers.rip)
-                && round.states.len() < steps_max
+                && (reach.passed.is_some_and(|it| it.0.contains_key(&registers.rip))
+                    || !breakpoints.contains(registers.rip))
+                && round.states.len() < reach.steps
         });
         let Some(instruction) = instruction else { return Ok(Err(Probe::Computes)) };
         round.states.push(state(&registers));
@@ -94,23 +120,23 @@ fn go_round(
             let ends = [address, address.wrapping_add(OPERAND_MAX)];
             round.blocks.extend(ends.map(|end| end / BLOCK * BLOCK));
         }
-        if let Some(status) = tracee.step()? {
+        if let Some(status) = breakpoints.step(tracee, registers.rip)? {
             return Ok(Err(Probe::Stopped(status)));
         }
     }
 }
 
-/// Finds out whether `tracee` spins in a cycle of at most `steps_max` instructions.
-pub(super) fn probe(tracee: Tracee, breakpoints: &Breakpoints, steps_max: usize) -> Result<Probe> {
+/// Finds out whether `tracee` spins in a cycle within `reach`.
+pub(super) fn probe(tracee: Tracee, breakpoints: &Breakpoints, reach: Reach<'_>) -> Result<Probe> {
     let floats = || ptrace::getregset::<NT_PRFPREG>(tracee.0).map(|it| (it.st_space, it.xmm_space));
-    let first = match go_round(tracee, breakpoints, steps_max)? {
+    let first = match go_round(tracee, breakpoints, reach)? {
         Ok(round) if round.has_operand => round,
         // No other thread could end this loop.
         Ok(_) => return Ok(Probe::Computes),
         Err(probe) => return Ok(probe),
     };
     let (memory, floats_before) = (Spin::of(tracee, &first.blocks), floats()?);
-    match go_round(tracee, breakpoints, steps_max)? {
+    match go_round(tracee, breakpoints, reach)? {
         Ok(second) if second.states == first.states => {}
         Ok(_) => return Ok(Probe::Computes),
         Err(probe) => return Ok(probe),
@@ -119,8 +145,8 @@ pub(super) fn probe(tracee: Tracee, breakpoints: &Breakpoints, steps_max: usize)
         return Ok(Probe::Computes);
     }
     let least = (0..first.states.len()).min_by_key(|index| first.states[*index]).unwrap_or(0);
-    for _ in 0..least {
-        if let Some(status) = tracee.step()? {
+    for [address, ..] in &first.states[..least] {
+        if let Some(status) = breakpoints.step(tracee, *address)? {
             return Ok(Probe::Stopped(status));
         }
     }

@@ -18,11 +18,13 @@ struct Function {
     /// The addresses that the linker gave to the function's code.
     addresses: Range<u64>,
     mangled_name: String,
+    name: OnceLock<String>,
 }
 
 impl Function {
     fn name(&self) -> String {
-        format!("{:#}", rustc_demangle::demangle(&self.mangled_name))
+        let demangle = || format!("{:#}", rustc_demangle::demangle(&self.mangled_name));
+        self.name.get_or_init(demangle).clone()
     }
 }
 
@@ -52,7 +54,8 @@ impl Symbols {
         for symbol in table.iter().filter(|symbol| symbol.st_symtype() == STT_FUNC) {
             if let Ok(name) = names.get(symbol.st_name as usize) {
                 let addresses = symbol.st_value..symbol.st_value.saturating_add(symbol.st_size);
-                symbols.functions.push(Function { addresses, mangled_name: name.to_owned() });
+                let (mangled_name, name) = (name.to_owned(), OnceLock::new());
+                symbols.functions.push(Function { addresses, mangled_name, name });
             }
         }
         symbols.functions.sort_by_key(|function| function.addresses.start);
@@ -77,10 +80,19 @@ impl Symbols {
         })
     }
 
-    pub fn function(&self, address: u64) -> Option<String> {
+    fn function_at(&self, address: u64) -> Option<&Function> {
         let earlier = self.functions.partition_point(|it| it.addresses.start <= address);
-        let nearest = self.functions[..earlier].last()?;
-        nearest.addresses.contains(&address).then(|| nearest.name())
+        self.functions[..earlier].last().filter(|nearest| nearest.addresses.contains(&address))
+    }
+
+    pub fn function(&self, address: u64) -> Option<String> {
+        self.function_at(address).map(Function::name)
+    }
+
+    /// Whether `address` is in an atomic load or store of Rust that is not inlined.
+    pub fn is_in_atomic_access(&self, address: u64) -> bool {
+        let name = self.function_at(address).map_or("", |function| &function.mangled_name);
+        name.contains("4sync6atomic11atomic_load") || name.contains("4sync6atomic12atomic_store")
     }
 
     /// The addresses of the functions with this demangled `name`, such as the instances of a

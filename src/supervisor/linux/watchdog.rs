@@ -1,7 +1,7 @@
 //! Limits the CPU time of a step and the memory of a program, and interrupts possible spins.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
@@ -30,6 +30,10 @@ const MEMORY_INTERVAL: Duration = Duration::from_millis(5);
 const EXACT_COUNT_INTERVAL: Duration = Duration::from_millis(100);
 /// The least extra CPU time that a step gets, with preemption, once it has exceeded its CPU limit.
 const EXTRA_CPU_MIN: Duration = Duration::from_millis(200);
+/// The CPU time that a stop at a breakpoint may take without counting towards the limit.
+const STOP_TIME: Duration = Duration::from_micros(100);
+/// The most CPU time of one step that is discounted for its stops.
+const DISCOUNT_MAX: Duration = Duration::from_secs(5);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -101,6 +105,14 @@ pub(super) struct SharedState {
     is_contended: AtomicBool,
     /// Whether a thread of the program has ever been found to spin.
     has_spun: AtomicBool,
+    /// Whether the running thread has long made no system call, while another one is ready.
+    pub is_starving: AtomicBool,
+    /// Whether the program has taken an eighth of its free memory, while the running thread ran.
+    pub is_memory_filling: AtomicBool,
+    /// The resident bytes at the first check since the last trapped system call.
+    resident_at_call: Mutex<Option<u64>>,
+    /// The number of stops since the last check whose CPU time is not the program's fault.
+    discounted_stops: AtomicU32,
 }
 
 impl SharedState {
@@ -115,7 +127,22 @@ impl SharedState {
             is_over_cpu_limit,
             is_contended,
             has_spun,
+            is_starving: false.into(),
+            is_memory_filling: false.into(),
+            resident_at_call: Mutex::default(),
+            discounted_stops: 0.into(),
         }
+    }
+
+    /// Notes that the running thread has made a trapped system call, or has lost the processor.
+    pub fn end_computation(&self) {
+        self.is_starving.store(false, Relaxed);
+        self.is_memory_filling.store(false, Relaxed);
+        *lock(&self.resident_at_call) = None;
+    }
+
+    pub fn discount_stop(&self) {
+        self.discounted_stops.fetch_add(1, Relaxed);
     }
 
     pub fn is_over_cpu_limit(&self) -> bool {
@@ -210,6 +237,8 @@ struct Step {
     cpu_times: Option<BTreeMap<ClockId, Duration>>,
     /// The CPU time that the step has taken since its first check.
     computed: Duration,
+    /// The further CPU time that has gone into stops.
+    discounted: Duration,
     /// The real time for which the running thread has slept in Linux while no CPU time passed.
     blocked: Duration,
     /// The program's clock when the step had used an eighth of its CPU time.
@@ -220,8 +249,17 @@ struct Step {
 
 impl Step {
     fn new(cpu_max: Duration) -> Self {
-        let (cpu_times, computed, blocked, early_clock, exceeded) = Default::default();
-        Self { began: Instant::now(), cpu_max, cpu_times, computed, blocked, early_clock, exceeded }
+        let (cpu_times, computed, discounted, blocked, early_clock, exceeded) = Default::default();
+        Self {
+            began: Instant::now(),
+            cpu_max,
+            cpu_times,
+            computed,
+            discounted,
+            blocked,
+            early_clock,
+            exceeded,
+        }
     }
 }
 
@@ -279,10 +317,14 @@ impl Watchdog {
             return Some(Failure::Unsupervised("the step is cancelled".to_owned()));
         }
         let times = self.shared_state.cpu_times();
+        let discount = STOP_TIME * self.shared_state.discounted_stops.swap(0, Relaxed);
         if let Some(before) = &step.cpu_times {
-            for (clock, time) in &times {
-                step.computed += time.saturating_sub(*before.get(clock).unwrap_or(&Duration::ZERO));
-            }
+            let earlier = |clock| before.get(clock).copied().unwrap_or_default();
+            let spent = times.iter().map(|(clock, time)| time.saturating_sub(earlier(clock)));
+            let spent: Duration = spent.sum();
+            let discount = discount.min(spent).min(DISCOUNT_MAX - step.discounted);
+            step.discounted += discount;
+            step.computed += spent - discount;
             let is_blocked = *before == times && self.shared_state.is_asleep();
             step.blocked = if is_blocked { step.blocked + interval } else { Duration::ZERO };
         }
@@ -374,6 +416,13 @@ impl Watchdog {
             *last = Some((Instant::now(), resident.saturating_sub(exact)));
             resident = exact;
         }
-        (resident > self.memory_max).then_some(Failure::MemoryLimit(self.memory_max))
+        let state = &self.shared_state;
+        let before = *lock(&state.resident_at_call).get_or_insert(resident);
+        let is_filling =
+            resident.saturating_sub(before) > self.memory_max.saturating_sub(before) / 8;
+        state.is_memory_filling.store(is_filling, Relaxed);
+        let is_starving = state.is_starving.load(Relaxed);
+        let failure = if is_starving { Failure::Starvation } else { Failure::MemoryLimit };
+        (resident > self.memory_max).then(|| failure(self.memory_max))
     }
 }

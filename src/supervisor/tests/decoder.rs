@@ -117,7 +117,7 @@ impl Comparison {
                 &whole,
                 partial.is_atomic() == (whole.has_lock_prefix() || exchanges),
             );
-            if partial.is_shared_store(&registers) {
+            if partial.is_store() && !partial.is_on_stack(&registers) {
                 let only_reads = |access| matches!(access, OpAccess::Read | OpAccess::CondRead);
                 let used = factory.info(&whole).used_memory();
                 self.note(Aspect::Store, &whole, used.iter().any(|it| !only_reads(it.access())));

@@ -1,6 +1,7 @@
 //! Tests of the supervisor. The programs are shell scripts, and this test binary itself.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod busy_loops;
 mod calls;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod common;
@@ -42,6 +43,7 @@ mod steps;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod suites;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod sync_points;
 mod table;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod vdso;

@@ -2,13 +2,9 @@
 //!
 //! The coverage run has no faults and no verdict. It is the same for all seeds of a test, so each
 //! seed can be repeated without the others.
-//!
-//! Only this run has to find instructions by single-stepping. A plan names each preemption by its
-//! address, and a breakpoint there costs a few stops of ptrace. A preemption after a drawn number
-//! of single steps would cost thousands.
 
 use super::{Phase, Simulation};
-use crate::harness::preemptions::PreemptionPoints;
+use crate::harness::preemptions::{PreemptionPoints, ROUND_CALLS, begin_round};
 use crate::maelstrom::Test;
 use crate::maelstrom::host::{COVERED_NODES, Mode};
 use crate::maelstrom::interleaving::Interleaving;
@@ -44,19 +40,26 @@ impl Test {
             let warm_up = WARM_UP_CALLS.min(plan.calls.len() / 4);
             let is_loaded = |it: &Simulation<'_>| matches!(it.phase, Phase::Setup | Phase::Load);
             // A failure ends the run early. The seeds will show it.
-            let warmed = simulation.start().and_then(|()| {
+            let mut progress = simulation.start().and_then(|()| {
                 simulation.run_while(&|it| {
                     it.phase == Phase::Setup || is_loaded(it) && it.made.len() < warm_up
                 })
             });
-            if warmed.is_ok() {
-                simulation.host.begin_coverage();
-                let work_max = simulation.work + WORK_MAX;
-                let _ = simulation.run_while(&|it| is_loaded(it) && it.work < work_max);
+            let work_max = simulation.work + WORK_MAX;
+            for round in 0..CALLS_MAX / ROUND_CALLS {
+                let calls_max = simulation.made.len() + ROUND_CALLS;
+                progress = progress.and_then(|()| {
+                    for preemption in begin_round(simulation.host.coverage(), round) {
+                        simulation.host.preempt(0, &preemption);
+                    }
+                    simulation.run_while(&|it| {
+                        is_loaded(it) && it.work < work_max && it.made.len() < calls_max
+                    })
+                });
             }
             // The seeds may find what this run has written.
             simulation.host.outside();
-            PreemptionPoints::new(simulation.host.covered_points())
+            PreemptionPoints::of(simulation.host.coverage(), &simulation.plan.busy_loops)
         })
     }
 }

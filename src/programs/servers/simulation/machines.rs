@@ -207,12 +207,22 @@ impl Simulation<'_> {
         self.machines[node].process.is_some() && !self.has(&Fault::Pause(node))
     }
 
+    /// Whether threads lag and syncs are slow at random. In one round, only the plan's preemptions
+    /// delay a thread, so that a report shows all that a race needs.
+    fn has_jitter(&self) -> bool {
+        let revision = self.test.revision;
+        revision >= Revision::Recovery
+            && !(revision >= Revision::TimeSlices
+                && self.test.is_one_round()
+                && self.cluster.servers().is_empty())
+    }
+
     /// Starts a node, as far as its faults allow.
     pub(super) fn start(&mut self, node: usize) -> Progress {
         if !self.machines[node].is_scheduled || self.has(&Fault::PowerLoss(node)) {
             return Ok(());
         }
-        let is_crashed = self.has(&Fault::Crash(node));
+        let (is_crashed, has_jitter) = (self.has(&Fault::Crash(node)), self.has_jitter());
         let (machine, definition) = (&mut self.machines[node], &self.cluster.nodes[node]);
         let seed = digest_of(&(self.plan.seed, node as u64, machine.starts));
         machine.interface.get_or_insert_with(|| Interface::new(definition.address, seed));
@@ -234,7 +244,7 @@ impl Simulation<'_> {
             interface: machine.interface.clone(),
             namespace: Some(machine.namespace.clone()),
             boot,
-            has_jitter: revision >= Revision::Recovery,
+            has_jitter,
             outside: Some(self.outside.clone()),
             observer: self.aimer.start(node),
         };

@@ -9,6 +9,8 @@
 
 mod address_space;
 mod attribute_requests;
+mod breakpoint_stops;
+mod busy_loops;
 mod changes;
 mod chroot;
 mod denials;
@@ -25,6 +27,7 @@ mod machine;
 mod namespace;
 mod network;
 mod path_requests;
+mod pending;
 mod points;
 mod polls;
 mod preemptions;
@@ -69,16 +72,18 @@ use super::tracee::Tracee;
 use super::tracer_error::{TracerError, TracerResult};
 use super::watchdog::SharedState;
 use super::{core_file, credentials, loader, sys};
+use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
 use crate::network::Interface;
 use crate::point::Point;
 use crate::time::Time;
 use crate::{Failure, Launch, Output, Rules, Switch};
+use busy_loops::LoopHeads;
 use denials::Denials;
 use files::Streams;
 use jitter::Jitter;
 use network::Sockets;
-use preemptions::{PendingPreemption, Runners};
+use pending::PendingPreemptions;
 use process_files::ProcessFile;
 use processes::{Image, Process, Zombie};
 use scheduler::Scheduler;
@@ -94,7 +99,7 @@ pub(super) use zygote::{Zygote, ZygoteRequest};
 const FIRST_ID: Id = 5_000_000;
 
 /// The arguments of one step of a program.
-pub(super) struct Step {
+pub(super) struct Step<'a> {
     /// The time to which the clock moves, unless it is later.
     pub now: Time,
     /// The clock skew: how far the program's wall clock is ahead of the simulated time.
@@ -103,6 +108,7 @@ pub(super) struct Step {
     pub cpu: usize,
     /// The CPU time that the step may take.
     pub cpu_max: Duration,
+    pub busy_loops: &'a mut Option<BusyLoops>,
 }
 
 /// The emulated kernel of one program: its threads, processes, clock, timers and scheduler.
@@ -152,12 +158,14 @@ pub(super) struct Kernel {
     /// A counter of the events that may have released a file lock, closed a socket or opened a
     /// named pipe.
     releases: u64,
-    pending_preemptions: Vec<PendingPreemption>,
+    pending: PendingPreemptions,
+    busy_loops: LoopHeads,
     /// The preemptions, resumptions and spins of this step, for `Output::switches`.
     switches: Vec<Switch>,
     /// The caller's coverage, during a step that has one.
     coverage: Option<Coverage>,
-    runners: Runners,
+    /// The first thread that coverage has followed.
+    first_covered: Option<Id>,
     /// The CPU time that one step may take.
     cpu_max: Duration,
     /// The last refused system call, while it may still explain a failure of the program.
@@ -300,10 +308,11 @@ impl Kernel {
             cpu: 0,
             may_end_process: false,
             releases: 0,
-            pending_preemptions: Vec::new(),
+            pending: PendingPreemptions::new(launch.rules),
+            busy_loops: LoopHeads::default(),
             switches: Vec::new(),
             coverage: None,
-            runners: Runners::default(),
+            first_covered: None,
             cpu_max: launch.cpu_max,
             refusal: None,
             refused_calls: BTreeSet::new(),
@@ -348,7 +357,7 @@ impl Kernel {
         self.has_input = true;
     }
 
-    pub fn step(&mut self, step: Step, mut coverage: Option<&mut Coverage>) -> Output {
+    pub fn step(&mut self, step: Step<'_>, mut coverage: Option<&mut Coverage>) -> Output {
         (self.cpu, self.cpu_max) = (step.cpu, step.cpu_max);
         self.clock.set_offset(step.clock_offset);
         self.clock.advance_to(step.now);
@@ -361,6 +370,9 @@ impl Kernel {
             self.note_activity();
         }
         self.coverage = coverage.as_deref_mut().map(std::mem::take);
+        self.pending.begin_step();
+        self.busy_loops.of_run = step.busy_loops.take();
+        self.busy_loops.of_run.iter_mut().for_each(|loops| loops.steps += 1);
         let wake = self.attend(|it| it.send_queued_signals().and_then(|()| it.run_until_idle()));
         let wake = wake.unwrap_or_else(|error| {
             self.failure.get_or_insert(match error {
@@ -370,6 +382,7 @@ impl Kernel {
             });
             None
         });
+        *step.busy_loops = self.busy_loops.of_run.take();
         self.inputs.iter().for_each(|inputs| inputs.end_start());
         if let Some((borrowed, extended)) = coverage.zip(self.coverage.take()) {
             *borrowed = extended;

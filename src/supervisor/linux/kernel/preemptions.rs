@@ -1,71 +1,34 @@
-//! Carries out the pending preemptions, and sets the breakpoints of coverage.
+//! Carries out the pending preemptions.
 //!
 //! A preempted thread does not run for its delay, and then comes last until the step ends. An
 //! interpreter's threads need both: the delay makes a waiting thread ask for the global lock, and
 //! the low priority lets that thread keep the lock.
 
-use nix::sys::ptrace;
 use nix::{Result, libc};
 
 use super::Kernel;
-use super::thread::{Id, Priority, Syscall};
-use crate::linux::coverage::{Coverage, Target};
+use super::pending::Occasion;
+use super::thread::{Event, Id, Priority, Syscall, Wait};
+use crate::linux::callers::Callers;
 use crate::linux::sites::{self, Location};
 use crate::linux::tracee::Tracee;
 use crate::time::MICROSECOND;
-use crate::{Preemption, Site, Switch};
+use crate::{Preemption, Rules, Site, Switch};
 
-const PENDING_MAX: usize = 8;
 const SWITCHES_MAX: usize = 100;
-
-/// A preemption that the caller has requested, and that is yet to happen.
-pub(super) struct PendingPreemption {
-    preemption: Preemption,
-    /// How many more times threads pass the preemption point before one is stopped.
-    skips_left: u32,
-    /// The addresses of the instructions that stand for the preemption point in this program.
-    addresses: Vec<u64>,
-}
-
-impl PendingPreemption {
-    /// Whether the preemption is at the instruction with `address`, or before a write for `None`.
-    fn is_at(&self, address: Option<u64>) -> bool {
-        address.map_or(self.preemption.site.is_none(), |address| self.addresses.contains(&address))
-    }
-}
-
-/// How many different threads have run since the warm-up. Coverage begins when a second thread
-/// runs, since no race is possible until then.
-#[derive(Clone, Copy, Default)]
-pub(super) enum Runners {
-    #[default]
-    None,
-    One(Id),
-    Several,
-}
-
-/// How a thread goes on after a breakpoint.
-pub(super) enum AfterBreakpoint {
-    Runs,
-    Preempted,
-    /// The thread has stopped again, with this wait status.
-    Stopped(i32),
-}
 
 impl Kernel {
     pub fn arm_preemption(&mut self, preemption: Preemption) {
         let addresses = self.attend(|kernel| {
-            if kernel.pending_preemptions.len() == PENDING_MAX {
-                kernel.withdraw_preemption(0);
-            }
+            kernel.pending.make_room();
+            kernel.remove_unused_breakpoints();
             preemption.site.as_ref().map(|site| kernel.set_breakpoints_at(site)).unwrap_or_default()
         });
-        let skips_left = preemption.skips;
-        self.pending_preemptions.push(PendingPreemption { preemption, skips_left, addresses });
+        self.pending.add(preemption, addresses);
     }
 
     /// Sets breakpoints at the instructions that stand for `site`, and returns their addresses.
-    fn set_breakpoints_at(&mut self, site: &Site) -> Vec<u64> {
+    pub(super) fn set_breakpoints_at(&mut self, site: &Site) -> Vec<u64> {
         let is_in_place = self.processes.values().any(|process| {
             process.image.breakpoints.code(Tracee(process.real), site.address) == Some(site.code)
         });
@@ -76,7 +39,11 @@ impl Kernel {
         if !self.has_shared_code() {
             for process in self.processes.values_mut() {
                 for &Location { address, code } in &locations {
-                    process.image.breakpoints.insert(Tracee(process.real), address, code);
+                    let (tracee, breakpoints) =
+                        (Tracee(process.real), &mut process.image.breakpoints);
+                    if self.rules >= Rules::V5 || !breakpoints.follows_lock_byte(tracee, address) {
+                        breakpoints.insert(tracee, address, code);
+                    }
                 }
             }
         }
@@ -87,38 +54,50 @@ impl Kernel {
 
     /// Whether the child of a `vfork` shares its parent's memory, and so would run into the
     /// parent's breakpoints.
-    fn has_shared_code(&self) -> bool {
+    pub(super) fn has_shared_code(&self) -> bool {
         self.threads.values().any(|thread| thread.held_by.is_some())
     }
 
-    fn withdraw_preemption(&mut self, index: usize) -> Preemption {
-        let pending = self.pending_preemptions.remove(index);
-        let others = &self.pending_preemptions;
-        let is_unused = |address: &u64| !others.iter().any(|other| other.is_at(Some(*address)));
-        for address in pending.addresses.into_iter().filter(is_unused) {
+    fn remove_unused_breakpoints(&mut self) {
+        // With coverage, an unused breakpoint is removed when a thread gets there.
+        let is_unused =
+            |address: &u64| self.first_covered.is_none() && !self.busy_loops.is_at(*address);
+        for address in self.pending.take_unused().into_iter().filter(is_unused) {
             for process in self.processes.values_mut() {
                 process.image.breakpoints.remove(Tracee(process.real), address);
             }
         }
-        pending.preemption
     }
 
     pub(super) fn awaits_write_to_preempt(&self) -> bool {
-        self.threads.len() > 1 && self.pending_preemptions.iter().any(|pending| pending.is_at(None))
+        self.threads.len() > 1 && self.pending.awaits(Occasion::Write)
     }
 
-    /// Notes that a thread has reached the preemption point at `address`, or a write for `None`.
-    /// Removes and returns the first pending preemption there, if it has no skips left.
-    fn due_preemption(&mut self, address: Option<u64>) -> Option<Preemption> {
-        let index = self.pending_preemptions.iter().position(|pending| pending.is_at(address))?;
-        if let Some(left) = self.pending_preemptions[index].skips_left.checked_sub(1) {
-            self.pending_preemptions[index].skips_left = left;
-            return None;
+    /// Counts `occasion` for a thread with these `callers`. Returns the preemption that is due, if
+    /// the program has another thread.
+    pub(super) fn due_preemption(
+        &mut self,
+        occasion: Occasion,
+        callers: &Callers,
+    ) -> Option<Preemption> {
+        let due = self.pending.count(occasion, callers);
+        self.remove_unused_breakpoints();
+        due.filter(|_| self.threads.len() > 1)
+    }
+
+    pub(super) fn preempt(
+        &mut self,
+        id: Id,
+        by: Preemption,
+        descriptor: Option<i32>,
+    ) -> Result<()> {
+        // Threads with equal delays then resume in the order of their preemptions.
+        if self.rules >= Rules::V5 {
+            self.clock.tick();
         }
-        Some(self.withdraw_preemption(index))
-    }
-
-    fn preempt(&mut self, id: Id, by: Preemption, descriptor: Option<i32>) -> Result<()> {
+        if let Some((_, target)) = self.coverage_of(id) {
+            target.progress.history.note_preemption(&by);
+        }
         let until = self.clock.now() + MICROSECOND.times(by.delay.into());
         self.thread(id)?.priority = Priority::Preempted { until };
         self.note_switch(Switch::Preempted { thread: self.number_of(id), by, descriptor });
@@ -141,7 +120,7 @@ impl Kernel {
         let is_write = matches!(call.number(), libc::SYS_write | libc::SYS_writev);
         if is_write
             && self.awaits_write_to_preempt()
-            && let Some(preemption) = self.due_preemption(None)
+            && let Some(preemption) = self.due_preemption(Occasion::Write, &Vec::new())
         {
             self.preempt(call.thread, preemption, Some(call.arguments()[0] as i32))?;
             self.thread(call.thread)?.unhandled = Some(*call);
@@ -150,62 +129,15 @@ impl Kernel {
         Ok(false)
     }
 
-    /// Handles a stop of the thread `id` for `SIGTRAP`. Returns `None` unless the stop is at a
-    /// breakpoint of the tracer.
-    pub(super) fn at_breakpoint(&mut self, id: Id) -> Result<Option<AfterBreakpoint>> {
-        let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
-        let mut registers = ptrace::getregs(tracee.0)?;
-        registers.rip = registers.rip.wrapping_sub(1);
-        if !self.process(process)?.image.breakpoints.contains(registers.rip) {
-            return Ok(None);
+    /// Ends the `wait` that `call` is about to begin, if a spurious wake-up is due. Returns whether
+    /// it is.
+    pub(super) fn wakes_spuriously(&mut self, call: &Syscall, wait: &Wait) -> Result<bool> {
+        if matches!(wait.event, Event::Futex { .. })
+            && let Some(preemption) = self.due_preemption(Occasion::FutexWait, &Vec::new())
+        {
+            self.preempt(call.thread, preemption, None)?;
+            return call.answer(0).map(|()| true);
         }
-        ptrace::setregs(tracee.0, registers)?;
-        let other_stop = if let Some((coverage, mut target)) = self.coverage_of(id) {
-            coverage.explore(&mut target)?
-        } else {
-            if let Some(preemption) = self.due_preemption(Some(registers.rip))
-                && self.threads.len() > 1
-            {
-                return self
-                    .preempt(id, preemption, None)
-                    .map(|()| Some(AfterBreakpoint::Preempted));
-            }
-            let breakpoints = &self.process(process)?.image.breakpoints;
-            match breakpoints.contains(registers.rip) {
-                true => breakpoints.step(tracee, registers.rip)?,
-                false => None,
-            }
-        };
-        Ok(Some(other_stop.map_or(AfterBreakpoint::Runs, AfterBreakpoint::Stopped)))
-    }
-
-    fn coverage_of(&mut self, id: Id) -> Option<(&mut Coverage, Target<'_>)> {
-        let coverage = self.coverage.as_mut()?;
-        let thread = self.threads.get(&id)?;
-        let image = &mut self.processes.get_mut(&thread.process)?.image;
-        let (breakpoints, progress) = (&mut image.breakpoints, &mut image.coverage);
-        Some((coverage, Target { tracee: thread.tracee, breakpoints, progress }))
-    }
-
-    /// Sets the breakpoints that coverage needs before the thread `id` runs.
-    pub(super) fn prepare_coverage(&mut self, id: Id) -> Result<()> {
-        if !self.coverage.as_ref().is_some_and(|coverage| coverage.has_begun) {
-            return Ok(());
-        }
-        self.runners = match self.runners {
-            Runners::None => Runners::One(id),
-            Runners::One(only) if only == id => Runners::One(id),
-            _ => Runners::Several,
-        };
-        if matches!(self.runners, Runners::Several) && !self.has_shared_code() {
-            let is_new = !std::mem::replace(&mut self.thread(id)?.is_covered, true);
-            let (coverage, mut target) = self.coverage_of(id).ok_or(nix::Error::ESRCH)?;
-            if is_new {
-                let next = ptrace::getregs(target.tracee.0)?.rip;
-                coverage.watch(&mut target, next);
-            }
-            coverage.set_breakpoints(&mut target);
-        }
-        Ok(())
+        Ok(false)
     }
 }

@@ -21,6 +21,7 @@ use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
 use crate::linux::abi::{Rusage, Sigaction, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
+use crate::linux::callers::Unwinder;
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, loader, sys};
 use crate::time::Time;
@@ -69,6 +70,7 @@ pub(super) struct Image {
     /// For each address after a `syscall` that the shim could serve, the number of stops there.
     pub stops: BTreeMap<u64, u32>,
     pub breakpoints: Breakpoints,
+    pub unwinder: Unwinder,
     pub coverage: coverage::Progress,
 }
 
@@ -203,6 +205,7 @@ impl Kernel {
             call.tracee.write_int(parent_tid, fd)?;
         }
         self.thread(call.thread)?.held_by = has(libc::CLONE_VFORK).then_some(id);
+        self.set_breakpoints_in_loops();
         Ok(Action::Executed(id.into()))
     }
 
@@ -226,7 +229,9 @@ impl Kernel {
         self.process(process)?.descriptors.forget(&(0..=u32::MAX));
         self.releases += 1;
         tracee.run_to_call_boundary()?;
-        self.prepare_image(process, loader::take_over(tracee)?)
+        self.prepare_image(process, loader::take_over(tracee)?)?;
+        self.set_breakpoints_in_loops();
+        Ok(())
     }
 
     fn forget_threads(&mut self, process: Id) {

@@ -7,6 +7,7 @@ use super::syscalls::Refusal;
 use super::thread::{Action, Event, Id, Priority, Syscall, Thread, Wait};
 use super::{Kernel, locks, syscalls};
 use crate::Switch;
+use crate::linux::coverage::Handover;
 use crate::linux::mappings::note_secret_memory;
 use crate::linux::tracer_error::TracerError;
 use crate::output::Denied;
@@ -66,7 +67,7 @@ impl Kernel {
         self.scheduler.note_activity(&mut self.threads, self.clock.now());
     }
 
-    fn is_ready(&self, thread: &Thread) -> bool {
+    pub(super) fn is_ready(&self, thread: &Thread) -> bool {
         if thread.is_barred(self.clock.now()) {
             return false;
         }
@@ -103,6 +104,7 @@ impl Kernel {
 
     /// Runs the thread `id` for one time slice.
     fn run_thread(&mut self, id: Id) -> Result<()> {
+        self.end_computation();
         let cpu = self.cpu;
         let thread = self.thread(id)?;
         thread.placement.move_to(thread.tracee.0, cpu);
@@ -163,6 +165,10 @@ impl Kernel {
         if self.failure.is_some() || !self.threads.contains_key(&call.thread) {
             return Ok(false);
         }
+        let has_waited = call.deadline.is_some() || matches!(action, Ok(Action::Wait(_)));
+        if has_waited || call.may_wake() && action.is_ok() {
+            self.thread(call.thread)?.handover = Handover { next: call.registers.rip, has_waited };
+        }
         match action.unwrap_or_else(|error| Action::Return(-(error as i64))) {
             Action::Pass => return Ok(true),
             Action::Repeat => return call.tracee.rewind_call(call.registers).map(|()| true),
@@ -175,6 +181,7 @@ impl Kernel {
                 call.answer(result)?;
                 self.count_empty_poll(call.thread)?;
             }
+            Action::Wait(wait) if self.wakes_spuriously(&call, &wait)? => {}
             Action::Wait(wait) => self.begin_wait(call, wait)?,
             Action::Stop(point) => {
                 self.stopped = Some((call.thread, point));

@@ -12,7 +12,7 @@ use crate::Rules;
 use crate::linux::clock::Clock;
 use crate::linux::shim::{FastPathBudget, Served};
 use crate::linux::sys::BRIEF_WAIT;
-use crate::time::{MILLISECOND, Time};
+use crate::time::{MICROSECOND, MILLISECOND, Time};
 
 /// Under [`Rules::V1`], the next thread is drawn anew after one in `PREEMPTION_ODDS` emulated
 /// calls.
@@ -39,6 +39,23 @@ const OVERSLEEP: Time = MILLISECOND.times(10);
 const BURST_MAX: u64 = 4;
 const PAUSE_MIN: Time = MILLISECOND;
 const PAUSE_MAX: Time = MILLISECOND.times(50);
+/// The number of iterations of a busy loop in one time slice.
+const SLICE_ITERATIONS: u32 = 16;
+/// The number of such time slices in a row after which the loop is taken to compute.
+const LOOP_SLICES_MAX: u32 = 600;
+/// After the nth of these time slices, the thread stands still for n times `LOOP_DELAY`, so that
+/// the sleeps of other threads end.
+const LOOP_DELAY: Time = MICROSECOND.times(100);
+const LOOP_DELAY_MAX: Time = MILLISECOND.times(25);
+
+/// What follows from one iteration of a busy loop.
+#[derive(PartialEq)]
+pub(super) enum Iteration {
+    GoesOn,
+    EndsSlice,
+    /// The loop does not seem to wait for another thread, so its iterations need not be counted.
+    Computes,
+}
 
 type Threads = BTreeMap<Id, Thread>;
 
@@ -148,6 +165,21 @@ impl Scheduler {
         match self.rules {
             Rules::V1 => is_alone || !self.random.next_u32().is_multiple_of(PREEMPTION_ODDS),
             _ => self.slice.calls < SLICE_CALLS,
+        }
+    }
+
+    /// Counts an iteration of a busy loop, in which `thread` is at the time `now`.
+    pub fn count_iteration(&mut self, thread: &mut Thread, now: Time) -> Iteration {
+        thread.iterations += 1;
+        match thread.iterations / SLICE_ITERATIONS {
+            _ if !thread.iterations.is_multiple_of(SLICE_ITERATIONS) => Iteration::GoesOn,
+            LOOP_SLICES_MAX.. => Iteration::Computes,
+            slices => {
+                self.slice.has_polled = true;
+                thread.polling.paused_until =
+                    now + LOOP_DELAY.times(slices.into()).min(LOOP_DELAY_MAX);
+                Iteration::EndsSlice
+            }
         }
     }
 

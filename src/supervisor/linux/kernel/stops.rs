@@ -3,10 +3,11 @@
 use nix::sys::ptrace;
 use nix::{Result, libc};
 
-use super::preemptions::AfterBreakpoint;
+use super::breakpoint_stops::AfterBreakpoint;
 use super::thread::{Event, Id, Priority, Syscall, Thread, Wait};
 use super::{Kernel, syscalls};
-use crate::linux::spin::{self, Probe};
+use crate::linux::displaced::Displaced;
+use crate::linux::spin::{self, Probe, Reach, Repetitions};
 use crate::linux::sys;
 use crate::linux::tracer_error::TracerError;
 use crate::{Failure, Switch};
@@ -15,6 +16,8 @@ use crate::{Failure, Switch};
 /// rarer, so that they cost a small part of a long computation.
 const PROBE_STEPS_MIN: usize = 64;
 const PROBE_STEPS_MAX: usize = 4096;
+/// The most single steps of a probe for a spin through a breakpoint.
+const STEPS_FROM_BREAKPOINT: usize = 192;
 /// The number of emulated instructions without a system call that count as one poll.
 const EMULATED_INSTRUCTIONS_MAX: u32 = 1000;
 
@@ -39,6 +42,9 @@ struct SinceSyscall {
     emulated_instructions: u32,
     /// Whether the watchdog's `SIGSTOP` may still be pending.
     is_signal_pending: bool,
+    repetitions: Repetitions,
+    /// The last instruction that the thread has executed as a copy.
+    displaced: Option<Displaced>,
 }
 
 impl Kernel {
@@ -58,6 +64,11 @@ impl Kernel {
         let mut next = Next::Resume(0);
         loop {
             next = match next {
+                Next::Resume(0) if self.busy_loops.is_probing() => match self.probe_for_loop(id)? {
+                    Some(status) => Next::Stopped(status),
+                    None if self.failure.is_some() => Next::Switch,
+                    None => Next::Resume(0),
+                },
                 Next::Resume(signal) => self
                     .run_to_stop(id, signal, &mut since_syscall)?
                     .map_or(Next::Switch, Next::Stopped),
@@ -76,7 +87,7 @@ impl Kernel {
         signal: i32,
         since_syscall: &mut SinceSyscall,
     ) -> Result<Option<i32>> {
-        self.prepare_coverage(id)?;
+        self.prepare_breakpoints(id)?;
         if TracerError::is_recorded() {
             return Err(nix::Error::ECANCELED);
         }
@@ -123,6 +134,9 @@ impl Kernel {
             // A guarded or watched call is unobserved, too.
             if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
                 self.clock.tick();
+                self.leave_loops(id)?;
+            } else if self.busy_loops.count_unobserved_call() {
+                self.look_at_computation(id)?;
             }
             let mut call = Syscall {
                 thread: id,
@@ -143,17 +157,40 @@ impl Kernel {
                 Next::Syscall(call.into())
             });
         }
-        Ok(match libc::WSTOPSIG(status) {
+        self.at_signal(id, libc::WSTOPSIG(status), since_syscall)
+    }
+
+    fn at_signal(&mut self, id: Id, signal: i32, since_syscall: &mut SinceSyscall) -> Result<Next> {
+        let &mut Thread { tracee, process, .. } = self.thread(id)?;
+        self.busy_loops.end_probe();
+        let is_trap = signal == libc::SIGTRAP && tracee.is_signal_from_kernel()?;
+        if let Some(displaced) = since_syscall.displaced.filter(|_| !is_trap)
+            && let Some(registers) = displaced.own_registers(tracee)?
+        {
+            // The watchdog must not make the thread pass its breakpoint twice.
+            if signal == libc::SIGSTOP {
+                return Ok(Next::Resume(0));
+            }
+            ptrace::setregs(tracee.0, registers)?;
+        }
+        Ok(match signal {
             libc::SIGSTOP if self.children.shared_state.is_over_cpu_limit() => {
                 self.yield_over_cpu_limit(id)?
             }
-            libc::SIGSTOP => self.probe_for_spin(id, since_syscall)?,
-            libc::SIGTRAP
-                if tracee.is_signal_from_kernel()?
-                    && let Some(after) = self.at_breakpoint(id)? =>
+            libc::SIGSTOP => self.at_interruption(id, since_syscall)?,
+            _ if is_trap
+                && let Some(after) = self.at_breakpoint(id, &mut since_syscall.repetitions)? =>
             {
                 match after {
                     AfterBreakpoint::Runs => Next::Resume(0),
+                    AfterBreakpoint::Displaced(displaced) => {
+                        since_syscall.displaced = Some(displaced);
+                        Next::Resume(0)
+                    }
+                    AfterBreakpoint::MaySpin => {
+                        let passed = Some(&since_syscall.repetitions);
+                        self.probe_for_spin(id, Reach { steps: STEPS_FROM_BREAKPOINT, passed })?
+                    }
                     AfterBreakpoint::Preempted => Next::Switch,
                     AfterBreakpoint::Stopped(status) => Next::Stopped(status),
                 }
@@ -174,7 +211,7 @@ impl Kernel {
     }
 
     /// Whether the program has a second thread that does not merely wait for a child.
-    fn has_contenders(&self) -> bool {
+    pub(super) fn has_contenders(&self) -> bool {
         let waits_for_child = |thread: &&Thread| {
             thread.held_by.is_some()
                 || matches!(thread.waiting, Some((_, Wait { event: Event::Child(_), .. })))
@@ -182,16 +219,26 @@ impl Kernel {
         self.threads.values().filter(|thread| !waits_for_child(thread)).count() > 1
     }
 
-    fn probe_for_spin(&mut self, id: Id, since_syscall: &mut SinceSyscall) -> Result<Next> {
+    /// Handles a stop by the watchdog, whose place differs from run to run.
+    fn at_interruption(&mut self, id: Id, since_syscall: &mut SinceSyscall) -> Result<Next> {
         since_syscall.interruptions += 1;
+        self.look_at_computation(id)?;
+        let steps = match since_syscall.interruptions {
+            // A spin must not be taken for a busy loop.
+            _ if self.busy_loops.is_probing() => PROBE_STEPS_MAX,
+            count if count.is_power_of_two() => PROBE_STEPS_MAX.min(PROBE_STEPS_MIN * count),
+            _ => return Ok(Next::Resume(0)),
+        };
+        self.probe_for_spin(id, Reach { steps, passed: None })
+    }
+
+    fn probe_for_spin(&mut self, id: Id, reach: Reach<'_>) -> Result<Next> {
         // A spin that nothing could end is an endless loop.
-        let can_be_ended = self.has_contenders() || self.next_timer().is_some();
-        if !can_be_ended || !since_syscall.interruptions.is_power_of_two() {
+        if !self.has_contenders() && self.next_timer().is_none() {
             return Ok(Next::Resume(0));
         }
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
-        let steps = PROBE_STEPS_MAX.min(PROBE_STEPS_MIN * since_syscall.interruptions);
-        let probe = spin::probe(tracee, &self.process(process)?.image.breakpoints, steps)?;
+        let probe = spin::probe(tracee, &self.process(process)?.image.breakpoints, reach)?;
         Ok(match probe {
             Probe::Computes => Next::Resume(0),
             Probe::Stopped(status) => Next::Stopped(status),

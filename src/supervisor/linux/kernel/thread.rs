@@ -11,6 +11,7 @@ use super::descriptors::File;
 use crate::linux::affinity::Placement;
 use crate::linux::breakpoints;
 use crate::linux::clock::{Clock, Deadline};
+use crate::linux::coverage::Handover;
 use crate::linux::spin::Spin;
 use crate::linux::sys;
 use crate::linux::tracee::{Tracee, with_arguments};
@@ -40,8 +41,15 @@ pub(super) struct Thread {
     pub unhandled: Option<Syscall>,
     /// The memory on which the thread spins, if it does.
     pub spin: Option<Spin>,
-    /// Whether coverage has begun to follow the thread.
-    pub is_covered: bool,
+    /// The thread's number in the coverage, once that follows it.
+    pub number_in_coverage: Option<usize>,
+    /// The address of the breakpoint at which the thread's last time slice has ended.
+    pub stopped_at: Option<u64>,
+    pub handover: Handover,
+    /// The number of iterations of busy loops since the thread's last trapped system call.
+    pub iterations: u32,
+    /// The index of the first loop in which these iterations have ended a time slice.
+    pub busy_loop: Option<usize>,
     pub polling: Polling,
     pub placement: Placement,
     /// The timeout of a call that the thread repeats until it no longer blocks.
@@ -84,7 +92,11 @@ impl Thread {
             priority: Priority::Normal,
             unhandled: None,
             spin: None,
-            is_covered: false,
+            number_in_coverage: None,
+            stopped_at: None,
+            handover: Handover::default(),
+            iterations: 0,
+            busy_loop: None,
             polling: Polling::default(),
             placement: Placement::default(),
             retry_deadline: None,
@@ -173,6 +185,13 @@ impl Syscall {
     pub fn arguments(&self) -> [u64; 6] {
         let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
         self.replaced_arguments.unwrap_or([rdi, rsi, rdx, r10, r8, r9])
+    }
+
+    /// Whether this is one of the usual calls by which a thread wakes or starts another one.
+    pub fn may_wake(&self) -> bool {
+        use libc::{SYS_clone, SYS_futex, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev};
+        [SYS_clone, SYS_futex, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev]
+            .contains(&self.number())
     }
 
     pub fn replace_argument(&mut self, index: usize, value: u64) {

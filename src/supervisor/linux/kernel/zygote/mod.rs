@@ -110,7 +110,7 @@ impl Zygote {
         let Devices { disk, observer, has_jitter, outside, .. } = &kernel.devices;
         require(outside.as_ref().is_none_or(|outside| outside.watched_reads().is_empty()))?;
         require(disk.is_none() && observer.is_none() && !has_jitter && kernel.coverage.is_none())?;
-        require(kernel.pending_preemptions.is_empty() && kernel.switches.is_empty())?;
+        require(kernel.pending.is_empty() && kernel.switches.is_empty())?;
         require(inputs.is_starting() && !kernel.children.shared_state.is_over_cpu_limit())?;
         let (machine, shared) = (MachineState::of(kernel, inputs)?, kernel.shared.contents()?);
         let files = OpenFiles::of(kernel, inputs)?;

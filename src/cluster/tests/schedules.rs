@@ -1,0 +1,115 @@
+//! What the seeds of a single node do to its threads: preemptions, wake-ups and time slices.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
+use std::sync::mpsc::{self, TrySendError};
+use std::sync::{Condvar, Mutex};
+use std::time::Duration;
+use std::{hint, thread};
+
+use seedbed_cluster::Cluster;
+
+/// The writer's two stores must both be around the reader's second load, and after its first one.
+fn read_twice() {
+    static VALUE: AtomicU32 = AtomicU32::new(0);
+    let writer = thread::spawn(|| [1, 2].map(|value| VALUE.store(value, SeqCst)));
+    let seen = [VALUE.load(SeqCst), VALUE.load(SeqCst)];
+    writer.join().unwrap();
+    assert_ne!(seen, [0, 1]);
+}
+
+#[test]
+#[should_panic = "preemptions to 2, "]
+fn a_window_between_two_loads_is_hit_and_shrunk_to_its_two_preemptions() {
+    Cluster::blocking_single(read_twice).simulate(0..500).assert_holds();
+}
+
+fn wait_for_flag(checks_again: bool) {
+    let (flag, changed) = (Mutex::new(false), Condvar::new());
+    thread::scope(|scope| {
+        let guard = flag.lock().unwrap();
+        scope.spawn(|| {
+            thread::sleep(Duration::from_secs(1));
+            *flag.lock().unwrap() = true;
+            changed.notify_one();
+        });
+        let guard = changed.wait(guard).unwrap();
+        assert!(
+            *changed.wait_while(guard, |is_set| checks_again && !*is_set).unwrap(),
+            "too early"
+        );
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_wait_without_a_loop_meets_a_spurious_wake_up() {
+    Cluster::blocking_single(|| wait_for_flag(false)).simulate(0..120).assert_panics("too early");
+    Cluster::blocking_single(|| wait_for_flag(true)).simulate(0..120).assert_holds();
+}
+
+fn reply_within_30_ms() {
+    let (sender, receiver) = mpsc::channel();
+    thread::spawn(move || sender.send(()));
+    receiver.recv_timeout(Duration::from_millis(30)).expect("it is late");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_thread_starves_for_more_than_25_ms_only_on_request() {
+    let cluster = || Cluster::blocking_single(reply_within_30_ms);
+    cluster().simulate(0..300).assert_holds();
+    cluster().starvation(Duration::from_secs(1)).simulate(0..300).assert_panics("it is late");
+}
+
+#[test]
+#[should_panic = "`starvation` must be from 0.025 to 7.5 s"]
+fn a_starvation_that_would_look_like_a_hang_is_refused() {
+    let cluster = Cluster::blocking_single(|| ()).starvation(Duration::from_secs(30));
+    cluster.simulate(0..1).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_busy_sender_notices_that_the_receiver_is_gone() {
+    let cluster = Cluster::blocking_single(|| {
+        let (sender, receiver) = mpsc::sync_channel(1);
+        let other = thread::spawn(move || receiver.recv());
+        let is_last = |it: &u64| matches!(sender.try_send(*it), Err(TrySendError::Disconnected(_)));
+        let last = (0..u64::MAX).find(is_last);
+        assert!(other.join().unwrap().ok() < last);
+    });
+    cluster.simulate(0..20).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_loop_that_fills_memory_lets_a_sleeping_thread_stop_it() {
+    static IS_STOPPED: AtomicBool = AtomicBool::new(false);
+    let cluster = Cluster::blocking_single(|| {
+        let worker = thread::spawn(|| {
+            while !IS_STOPPED.load(SeqCst) {
+                hint::black_box(Box::leak(Box::new([1_u8; 64])));
+            }
+        });
+        thread::sleep(Duration::from_secs(1));
+        IS_STOPPED.store(true, SeqCst);
+        worker.join().unwrap();
+    });
+    cluster.simulate(0..5).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_long_computation_makes_no_timeout_expire() {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    let cluster = Cluster::blocking_single(|| {
+        let (sender, receiver) = mpsc::channel();
+        thread::spawn(move || {
+            while COUNT.fetch_add(1, SeqCst) < 100_000_000 {}
+            sender.send(())
+        });
+        receiver.recv_timeout(Duration::from_secs(1)).unwrap();
+    });
+    cluster.simulate(0..1).assert_holds();
+}

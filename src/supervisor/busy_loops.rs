@@ -1,0 +1,108 @@
+//! The search for the loops in which a run's time slices must end.
+
+use crate::Site;
+use crate::time::Time;
+
+/// The most times that one run starts again with a new loop.
+const TRIALS_MAX: usize = 6;
+
+/// A moment in a run, which is the same each time that the run is made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Moment {
+    /// The number of the step, among those of all programs.
+    step: u64,
+    /// The time of the program that takes this step.
+    time: Time,
+}
+
+/// Why an attempt at a run has been ended.
+#[derive(Clone, Debug)]
+pub(crate) enum Observation {
+    /// A thread has spent long in this loop without a system call.
+    Loop(Site, Moment),
+    /// The loop with this index has gone on, although the other threads have had their turns.
+    Computes(usize),
+}
+
+/// The busy loops of a run: those in which a thread works, without a system call, until another one
+/// has acted.
+///
+/// Only real time shows such a loop, so the attempt in which it is found ends. The run starts again
+/// with a breakpoint in that loop, whose passes end the time slices. If the loop goes on
+/// nevertheless, it only computes, and the run starts again without the breakpoint. So a long
+/// computation has the same run on a slow machine, where it is suspected, as on a fast one.
+///
+/// If an attempt ends within its new loop, the time slices may have made a timeout expire. Such a
+/// loop is kept only if the run reaches a limit without it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BusyLoops {
+    /// An instruction of each loop whose iterations are counted.
+    pub known: Vec<Site>,
+    /// When each of the last `known` loops was found, if an attempt at this run has found it.
+    found: Vec<Moment>,
+    trials: usize,
+    /// The suspected loops that have turned out to compute.
+    computing: Vec<Site>,
+    /// The last moment at which a suspected loop has turned out to compute.
+    last_computation: Option<Moment>,
+    /// The number of steps that the current attempt has begun.
+    pub steps: u64,
+    /// The index of the loop of each thread that has not left it since the end of a time slice.
+    pub entered: Vec<usize>,
+    /// Whether a program has reached a limit on CPU time or memory in this attempt.
+    pub has_reached_limit: bool,
+    /// The loops of the last attempt that has ended within a new one.
+    fallback: Option<Vec<Site>>,
+    pub observation: Option<Observation>,
+}
+
+impl BusyLoops {
+    /// The state before the first attempt at a run, in which the `known` loops are counted.
+    pub fn new(known: Vec<Site>) -> Self {
+        Self { known, ..Self::default() }
+    }
+
+    /// Ends an attempt, and returns whether the run must start again.
+    pub fn needs_another_attempt(&mut self) -> bool {
+        self.steps = 0;
+        let entered = std::mem::take(&mut self.entered).into_iter();
+        let unfinished = entered.filter(|index| self.is_on_trial(*index)).min();
+        if let Some(index) = unfinished.filter(|_| self.observation.is_none()) {
+            self.fallback = Some(self.known.clone());
+            self.observation = Some(Observation::Computes(index));
+        }
+        let has_reached_limit = std::mem::take(&mut self.has_reached_limit);
+        match self.observation.take() {
+            None => match self.fallback.take().filter(|_| has_reached_limit) {
+                Some(known) => *self = Self { trials: TRIALS_MAX, ..Self::new(known) },
+                None => return false,
+            },
+            Some(Observation::Loop(site, moment)) => {
+                self.known.push(site);
+                self.found.push(moment);
+                self.trials += 1;
+            }
+            Some(Observation::Computes(index)) => {
+                let kept = self.found.len() - (self.known.len() - index);
+                self.last_computation = Some(self.found[kept]);
+                self.computing.extend(self.known.drain(index..).next());
+                self.found.truncate(kept);
+            }
+        }
+        true
+    }
+
+    pub fn is_new(&self, site: &Site) -> bool {
+        !self.known.contains(site) && !self.computing.contains(site)
+    }
+
+    pub fn is_on_trial(&self, index: usize) -> bool {
+        index + self.found.len() >= self.known.len()
+    }
+
+    /// The moment at `time` in the current step, unless no loop is looked for then.
+    pub fn moment_for_new_loop(&self, time: Time) -> Option<Moment> {
+        let moment = Some(Moment { step: self.steps, time });
+        moment.filter(|_| moment > self.last_computation && self.trials < TRIALS_MAX)
+    }
+}

@@ -1,0 +1,143 @@
+//! What a thread does at a breakpoint, which may serve preemptions, a busy loop and coverage.
+
+use nix::Result;
+use nix::libc::user_regs_struct;
+use nix::sys::ptrace;
+
+use super::Kernel;
+use super::pending::Occasion;
+use super::thread::Id;
+use crate::Rules;
+use crate::linux::coverage::{Coverage, Target};
+use crate::linux::displaced::Displaced;
+use crate::linux::spin::Repetitions;
+
+/// How a thread goes on after a breakpoint.
+pub(super) enum AfterBreakpoint {
+    Runs,
+    /// The thread goes on with a copy of its instruction.
+    Displaced(Displaced),
+    /// The thread's time slice has ended.
+    Preempted,
+    /// The thread has often come here with the same registers.
+    MaySpin,
+    /// The thread has stopped again, with this wait status.
+    Stopped(i32),
+}
+
+impl Kernel {
+    /// Handles a stop of the thread `id` for `SIGTRAP`. Returns `None` unless the stop is at a
+    /// breakpoint of the tracer.
+    pub(super) fn at_breakpoint(
+        &mut self,
+        id: Id,
+        repetitions: &mut Repetitions,
+    ) -> Result<Option<AfterBreakpoint>> {
+        let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
+        let mut registers = ptrace::getregs(tracee.0)?;
+        let address = registers.rip.wrapping_sub(1);
+        if !self.process(process)?.image.breakpoints.contains(address) {
+            return Ok(None);
+        }
+        registers.rip = address;
+        ptrace::setregs(tracee.0, registers)?;
+        self.children.shared_state.discount_stop();
+        let is_resumed = self.thread(id)?.stopped_at.take() == Some(address);
+        if self.ends_slice_at(id, &registers, is_resumed)? {
+            self.thread(id)?.stopped_at = (self.rules >= Rules::V5).then_some(address);
+            return Ok(Some(AfterBreakpoint::Preempted));
+        }
+        let mut is_needed = self.pending.is_at(address) || self.busy_loops.is_at(address);
+        if let Some(number) = self.thread(id)?.number_in_coverage
+            && let Some((coverage, mut target)) = self.coverage_of(id)
+        {
+            coverage.visit(&mut target, number, &registers);
+            is_needed |= coverage.is_watched(address);
+        }
+        let may_spin =
+            is_needed && self.rules >= Rules::V5 && repetitions.are_suspicious(&registers);
+        let image = &mut self.processes.get_mut(&process).ok_or(nix::Error::ESRCH)?.image;
+        let breakpoints = &mut image.breakpoints;
+        if !is_needed {
+            breakpoints.remove(tracee, address);
+            return Ok(Some(AfterBreakpoint::Runs));
+        } else if self.rules >= Rules::V5
+            && !may_spin
+            && let Some(copy) = breakpoints.copy(tracee, address)
+        {
+            let displaced =
+                Displaced::begin(tracee, registers, copy, (&self.shared, image.shared))?;
+            return Ok(Some(AfterBreakpoint::Displaced(displaced)));
+        } else if let Some(status) = breakpoints.step(tracee, address)? {
+            return Ok(Some(AfterBreakpoint::Stopped(status)));
+        } else if let Some((coverage, mut target)) = self.coverage_of(id) {
+            coverage.note_step(&mut target, address)?;
+        }
+        Ok(Some(if may_spin { AfterBreakpoint::MaySpin } else { AfterBreakpoint::Runs }))
+    }
+
+    /// Counts a pass of the thread `id`, which is at a breakpoint with `registers`. Returns whether
+    /// that ends its time slice.
+    fn ends_slice_at(
+        &mut self,
+        id: Id,
+        registers: &user_regs_struct,
+        is_resumed: bool,
+    ) -> Result<bool> {
+        let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
+        let occasion = Occasion::Instruction { address: registers.rip, is_resumed };
+        let callers = match self.pending.needs_callers(occasion) {
+            true => self.process(process)?.image.unwinder.callers(tracee, registers).names,
+            false => Vec::new(),
+        };
+        if let Some(preemption) = self.due_preemption(occasion, &callers) {
+            return self.preempt(id, preemption, None).map(|()| true);
+        }
+        Ok(!is_resumed && self.count_iteration(id, registers.rip)?)
+    }
+
+    /// Prepares the breakpoints before the thread `id` runs.
+    pub(super) fn prepare_breakpoints(&mut self, id: Id) -> Result<()> {
+        self.prepare_coverage(id)?;
+        let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
+        let has_none = |address: &mut u64| {
+            !self.processes[&thread.process].image.breakpoints.contains(*address)
+        };
+        thread.stopped_at.take_if(has_none);
+        Ok(())
+    }
+
+    pub(super) fn coverage_of(&mut self, id: Id) -> Option<(&mut Coverage, Target<'_>)> {
+        let coverage = self.coverage.as_mut()?;
+        let thread = self.threads.get(&id)?;
+        let image = &mut self.processes.get_mut(&thread.process)?.image;
+        let (breakpoints, unwinder, progress) =
+            (&mut image.breakpoints, &mut image.unwinder, &mut image.coverage);
+        Some((
+            coverage,
+            Target {
+                tracee: thread.tracee,
+                handover: thread.handover,
+                breakpoints,
+                unwinder,
+                progress,
+            },
+        ))
+    }
+
+    /// Lets coverage follow the thread `id`, unless the program has never had another one.
+    fn prepare_coverage(&mut self, id: Id) -> Result<()> {
+        let has_begun = self.coverage.as_ref().is_some_and(|coverage| coverage.has_begun);
+        if !has_begun || self.last_id == self.root || self.has_shared_code() {
+            return Ok(());
+        }
+        let is_second = *self.first_covered.get_or_insert(id) != id;
+        let number = self.thread(id)?.number_in_coverage;
+        let (coverage, mut target) = self.coverage_of(id).ok_or(nix::Error::ESRCH)?;
+        coverage.has_second_thread |= is_second;
+        let number = number.map_or_else(|| coverage.add_thread(&mut target), Ok)?;
+        coverage.set_breakpoints(&mut target);
+        self.thread(id)?.number_in_coverage = Some(number);
+        Ok(())
+    }
+}
