@@ -2,7 +2,7 @@
 //! extended attributes and times of modification.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
@@ -162,21 +162,30 @@ pub fn copy_directory(from: &Path, to: &Path, omitted: &[PathBuf]) -> io::Result
     Copier::new(from, to).copy_tree(from, to, omitted)
 }
 
+/// The paths of all entries below `directory`, in ascending order, with their metadata.
+pub(crate) fn entries_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
+    let (mut entries, mut unvisited) = (BTreeMap::new(), vec![directory.to_owned()]);
+    while let Some(parent) = unvisited.pop() {
+        for entry in parent.read_dir()? {
+            let entry = entry?;
+            let metadata = entry.metadata()?;
+            unvisited.extend(metadata.is_dir().then(|| entry.path()));
+            entries.insert(entry.path(), metadata);
+        }
+    }
+    Ok(entries.into_iter().collect())
+}
+
 /// A digest of the names, modes, owners, extended attributes and contents of all files below
 /// `directory`. It is the same for a copy, but only within one process.
 pub fn digest_of_directory(directory: &Path) -> io::Result<u64> {
-    let (mut hasher, mut unvisited) = (DefaultHasher::new(), BTreeMap::new());
-    unvisited.insert(directory.to_owned(), directory.symlink_metadata()?);
-    while let Some((path, metadata)) = unvisited.pop_first() {
+    let mut hasher = DefaultHasher::new();
+    let root = (directory.to_owned(), directory.symlink_metadata()?);
+    for (path, metadata) in [root].into_iter().chain(entries_below(directory)?) {
         (path.strip_prefix(directory).ok(), metadata.mode()).hash(&mut hasher);
         let attributes = (!metadata.is_symlink()).then(|| extended_attributes(&path));
         (metadata.uid(), metadata.gid(), attributes).hash(&mut hasher);
-        if metadata.is_dir() {
-            for entry in path.read_dir()? {
-                let entry = entry?;
-                unvisited.insert(entry.path(), entry.metadata()?);
-            }
-        } else if metadata.is_symlink() {
+        if metadata.is_symlink() {
             let target = path.read_link()?;
             target.strip_prefix(directory).unwrap_or(&target).hash(&mut hasher);
         } else if metadata.is_file() {

@@ -83,13 +83,44 @@ struct EditedFile {
     edits: VecDeque<Entry<Undo>>,
 }
 
+/// The rules by which operations reach a disk.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Model {
+    /// Whole operations, in any order. Only stored traces have this disk and the next.
+    #[default]
+    Operations,
+    /// Whole operations, in their order.
+    OrderedOperations,
+    /// Sectors, names and lengths, in any order.
+    Posix,
+    /// Sectors in any order, but names and lengths in one journal.
+    Ext4,
+}
+
+impl Model {
+    /// Whether directory operations become durable in their order.
+    fn is_journaled(self) -> bool {
+        matches!(self, Model::OrderedOperations | Model::Ext4)
+    }
+
+    /// Whether a power loss is drawn for sectors, by `writeback`, and not for whole operations.
+    pub fn has_sectors(self) -> bool {
+        matches!(self, Model::Posix | Model::Ext4)
+    }
+
+    pub fn with_journal(self) -> Model {
+        if self.has_sectors() { Model::Ext4 } else { Model::OrderedOperations }
+    }
+
+    pub fn with_sectors(self) -> Model {
+        if self.is_journaled() { Model::Ext4 } else { Model::Posix }
+    }
+}
+
 /// The undo log of a disk: the operations that a power loss may still undo.
 #[derive(Default)]
 pub(super) struct Log {
-    /// Whether directory operations become durable in their order, as on ext4.
-    pub is_journaled: bool,
-    /// Whether a power loss is drawn for sectors, by `writeback`, and not for whole operations.
-    pub writes_back_sectors: bool,
+    pub model: Model,
     /// Whether a limit of the log has made an unsynced operation durable.
     pub has_overflowed: bool,
     pub inodes: Inodes,
@@ -130,7 +161,7 @@ impl Log {
 
     pub fn add_directory_operation(&mut self, change: DirectoryOperation, origin: Origin) {
         // If an earlier reparenting were lost, two directories could end up in each other.
-        if change.reparents_directory() && !self.journals_lengths() {
+        if change.reparents_directory() && self.model != Model::Ext4 {
             self.sync_directory_operations(self.next, DirectoryOperation::reparents_directory);
         }
         let entry = self.entry(change, origin);
@@ -174,23 +205,18 @@ impl Log {
             }
             return self.sync_directory_operations(end, |_| true);
         };
-        if self.journals_lengths() {
+        if self.model == Model::Ext4 {
             self.commit_for(identity, scope, end);
             return self.sync_edits(identity, end, |entry| scope.covers(entry, end));
         }
         self.sync_edits(identity, end, |entry| scope.covers(entry, end));
-        let is_journaled = self.is_journaled;
+        let is_journaled = self.model.is_journaled();
         if self.inodes.get(identity).is_some_and(|inode| inode.is_directory || is_journaled) {
             self.sync_directory_operations(end, |change| {
                 change.places().any(|place| place.directory.identity == identity)
                     || (is_journaled && change.file.identity == identity)
             });
         }
-    }
-
-    /// Whether the lengths of files are in one journal with the names.
-    fn journals_lengths(&self) -> bool {
-        self.is_journaled && self.writes_back_sectors
     }
 
     /// Commits the journal up to the last change of metadata that the sync of a `file` needs.
@@ -249,7 +275,7 @@ impl Log {
             edits.iter().rev().for_each(|entry| entry.operation.undo_in(&mut page, start));
             lost.on_disk.insert(start, page);
         }
-        if self.journals_lengths() {
+        if self.model == Model::Ext4 {
             self.commit_for(lost.inode.identity, Scope::Data(lost.inode.identity), end);
         }
         self.sync_edits(lost.inode.identity, end, |entry| scope.covers(entry, end));
@@ -279,7 +305,7 @@ impl Log {
         let is_covered =
             |entry: &Entry<DirectoryOperation>| entry.serial < end && covers(&entry.operation);
         let Some(last) = self.directory_operations.iter().rposition(is_covered) else { return };
-        if self.is_journaled {
+        if self.model.is_journaled() {
             for Entry { serial, operation, .. } in
                 Vec::from_iter(self.directory_operations.drain(..=last))
             {

@@ -50,7 +50,8 @@ use unsupported::Recorder;
 pub use unsupported::{copy_directory, digest_of_directory, set_modified};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) use {
-    contents::Edit, inode::Identity, inode::path_of, log::Scope, outcome::PAGE, recorder::Recorder,
+    contents::Edit, copy::entries_below, inode::Identity, inode::path_of, log::Scope,
+    outcome::PAGE, recorder::Recorder,
 };
 
 /// A node's simulated disk: a directory, and a log of its unsynced operations. Clones share both.

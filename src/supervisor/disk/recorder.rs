@@ -95,11 +95,17 @@ impl Recorder {
     }
 
     pub fn journal_names(&mut self) {
-        self.log.is_journaled = true;
+        self.log.model = self.log.model.with_journal();
     }
 
     pub fn write_back_sectors(&mut self) {
-        self.log.writes_back_sectors = true;
+        self.log.model = self.log.model.with_sectors();
+    }
+
+    /// Whether the disk follows `docs/disk.md`. That of an older trace keeps its points, its errors
+    /// and its reports.
+    pub fn follows_linux(&self) -> bool {
+        self.log.model.has_sectors()
     }
 
     pub fn has_overflowed(&self) -> bool {
@@ -117,8 +123,7 @@ impl Recorder {
 
     pub fn uncovered(&self) -> Vec<Uncovered> {
         let mut all = self.uncovered.clone();
-        // The stored runs of a disk without that writeback name no overflow.
-        if self.log.has_overflowed && self.log.writes_back_sectors {
+        if self.log.has_overflowed && self.follows_linux() {
             all.insert(Uncovered::Overflow);
         }
         all.into_iter().collect()

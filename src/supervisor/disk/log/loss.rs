@@ -63,13 +63,13 @@ impl Log {
             let (file, change) = (serial as usize, Change::Name);
             all.insert(serial, Operation { file, old_length: 0, change, is_durable });
         }
-        Writeback::new(all.into_values().collect(), self.is_journaled)
+        Writeback::new(all.into_values().collect(), self.model.is_journaled())
     }
 
     fn draw(&self, seed: u64, unsynced: &Unsynced<'_>) -> Vec<CrashOutcome> {
-        match self.writes_back_sectors {
+        match self.model.has_sectors() {
             true => self.writeback().draw(seed),
-            false => outcome::draw(seed, self.is_journaled, &unsynced.shapes),
+            false => outcome::draw(seed, self.model.is_journaled(), &unsynced.shapes),
         }
     }
 
@@ -99,8 +99,8 @@ impl Log {
     pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<(PowerLoss, Revived)> {
         let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
         assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
-        let Log { is_journaled, writes_back_sectors, has_overflowed, .. } = *self;
-        let empty = Log { is_journaled, writes_back_sectors, has_overflowed, ..Log::default() };
+        let Log { model, has_overflowed, .. } = *self;
+        let empty = Log { model, has_overflowed, ..Log::default() };
         let log = std::mem::replace(self, empty);
         let unsynced = log.unsynced();
         let outcomes = unsynced.not_kept(log.draw(seed, &unsynced));
@@ -148,7 +148,7 @@ impl Log {
     /// The images of the power losses that a search tries now. Some may be equal.
     pub fn images_to_try(&self, seed: u64) -> Vec<Image> {
         let unsynced = self.unsynced();
-        assert!(self.writes_back_sectors, "a search needs the writeback of sectors");
+        assert!(self.model.has_sectors(), "a search needs the writeback of sectors");
         let all = self.writeback().to_try(seed).into_iter();
         let images = all.map(|outcomes| self.image_with(&unsynced, outcomes));
         images.filter(|image| !image.lost.is_empty()).collect()
@@ -157,10 +157,12 @@ impl Log {
     fn image_with(&self, unsynced: &Unsynced<'_>, outcomes: Vec<CrashOutcome>) -> Image {
         let all = unsynced.origins.iter().zip(&outcomes);
         let lost = all.filter(|(_, it)| **it != CrashOutcome::Kept).map(|(origin, outcome)| {
+            let leaves_zeros =
+                matches!(outcome, CrashOutcome::Torn { pieces, .. } if pieces.is_empty());
             LostOperation {
                 origin: Origin::clone(origin),
                 is_torn: *outcome != CrashOutcome::Dropped,
-leaves_zeros: matches!(outcome, CrashOutcome::Torn { pieces, .. } if pieces.is_empty()),
+                leaves_zeros,
             }
         });
         let (lost, outcomes) = (lost.collect(), unsynced.not_kept(outcomes));

@@ -14,4 +14,6 @@ mod state;
 pub(crate) use passes::Passes;
 pub(crate) use record::Inputs;
 pub(super) use record::Record;
-pub(super) use state::{Query, WHOLE_FILE, entries_below};
+pub(super) use state::{Query, WHOLE_FILE};
+
+pub(super) use crate::disk::entries_below;

@@ -13,6 +13,7 @@ use nix::libc::S_IFMT;
 use rustix::fs::{lgetxattr, llistxattr};
 use rustix::io::Errno;
 
+use crate::disk::entries_below;
 use crate::identity::Identity;
 
 /// The most bytes of files that are copied. A query about further bytes has no answer.
@@ -80,20 +81,6 @@ fn digest_of_attributes(path: &Path, metadata: &Metadata, directory: &Path) -> i
         (name, &value[..length]).hash(&mut hasher);
     }
     Ok(hasher.finish())
-}
-
-/// The paths of all entries below `directory`, in ascending order, with their metadata.
-pub fn entries_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
-    let (mut entries, mut unvisited) = (BTreeMap::new(), vec![directory.to_owned()]);
-    while let Some(parent) = unvisited.pop() {
-        for entry in parent.read_dir()? {
-            let entry = entry?;
-            let metadata = entry.metadata()?;
-            unvisited.extend(metadata.is_dir().then(|| entry.path()));
-            entries.insert(entry.path(), metadata);
-        }
-    }
-    Ok(entries.into_iter().collect())
 }
 
 impl InitialState {

@@ -9,10 +9,10 @@ use nix::Result;
 use nix::fcntl::OFlag;
 use nix::libc::*;
 use nix::sys::ptrace;
-use nix::unistd::Whence;
 
 use super::Kernel;
 use super::descriptors::File;
+use super::disk::position;
 use super::syscalls::recorded::{WATCHED, is_pure, is_unrecordable};
 use super::thread::{Action, Syscall};
 use crate::identity::Identity;
@@ -21,17 +21,9 @@ use crate::linux::loader::MARK;
 use crate::linux::mappings::regions;
 use crate::linux::tracee::Tracee;
 
-/// The offset at which `call` reads or writes `file`.
-fn offset_of(call: &Syscall, file: &File) -> Result<u64> {
-    match call.number() {
-        SYS_pread64 | SYS_preadv | SYS_pwrite64 | SYS_pwritev => Ok(call.arguments()[3]),
-        _ => nix::unistd::lseek(&file.fd, 0, Whence::SeekCur).map(i64::cast_unsigned),
-    }
-}
-
 /// The bytes of `file` that `call` asks to read.
 fn bytes_to_read(call: &Syscall, file: &File) -> Result<Range<u64>> {
-    let ([_, address, count, ..], start) = (call.arguments(), offset_of(call, file)?);
+    let ([_, address, count, ..], start) = (call.arguments(), position(call, file)?);
     if matches!(call.number(), SYS_read | SYS_pread64) {
         return Ok(start..start.saturating_add(count));
     }
@@ -116,7 +108,7 @@ impl Kernel {
             && let Ok(file) = self.file(call)
             && let Some(entry) = inputs.regular_file(file.identity())
             && file.flags().is_ok_and(|flags| !flags.contains(OFlag::O_APPEND))
-            && let Some(start) = offset_of(call, &file).ok().filter(|it| *it < entry.metadata.len())
+            && let Some(start) = position(call, &file).ok().filter(|it| *it < entry.metadata.len())
         {
             let result = call.execute(call.number(), &[])?;
             inputs.note_overwritten(entry, start..start + result.max(0).cast_unsigned());

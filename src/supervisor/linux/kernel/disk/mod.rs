@@ -25,7 +25,7 @@ use crate::disk::{Identity, Recorder, Scope, path_of};
 use crate::time::{MICROSECOND, Time};
 pub(super) use extents::extent;
 pub(super) use mappings::synced_mapping;
-pub(super) use writes::written_file;
+pub(super) use writes::{position, written_file};
 
 const SYNC_MIN: Time = MICROSECOND.times(500);
 const SYNC_MAX: Time = MICROSECOND.times(5_000);

@@ -56,15 +56,22 @@ fn allocation(file: &File, mode: i32, start: u64, end: u64) -> Result<Edit> {
     }
 }
 
+/// The offset at which `call` reads or writes `file`, unless it appends.
+pub(in crate::linux::kernel) fn position(call: &Syscall, file: &File) -> Result<u64> {
+    match call.number() {
+        SYS_pread64 | SYS_preadv | SYS_pwrite64 | SYS_pwritev => Ok(call.arguments()[3]),
+        _ => lseek(&file.fd, 0, Whence::SeekCur).map(i64::cast_unsigned),
+    }
+}
+
 /// The offset in `file` at which the write of `call` begins. With `O_APPEND`, Linux ignores the
 /// offset of a `pwrite`.
 pub(super) fn offset(call: &Syscall, file: &File) -> Result<u64> {
     match (call.number(), call.arguments()[3]) {
         _ if file.flags()?.contains(OFlag::O_APPEND) => length(file),
-        (SYS_pwrite64 | SYS_pwritev, offset) => Ok(offset),
         (SYS_copy_file_range, address @ 1..) => call.tracee.read_value(address),
         // Some files of `/proc` have no offset.
-        _ => Ok(lseek(&file.fd, 0, Whence::SeekCur).unwrap_or(0) as u64),
+        _ => Ok(position(call, file).unwrap_or(0)),
     }
 }
 
