@@ -175,9 +175,7 @@ impl Test {
                 Verdict::Violated(Violation::irrevocable(PROPERTY, first.headline(), None))
             }
             None if findings.early_end.is_some() => Verdict::incomplete("interrupted"),
-            None => {
-                controls.verdict(&findings.uncovered_reads, search.has_overflowed, &mut caveats)?
-            }
+            None => controls.verdict(&findings.uncovered_reads, &search, &mut caveats)?,
         };
         // How far the runs have got before an early end depends on the number of jobs.
         let whole = findings.early_end.is_none().then_some((search.coverage, search.uncovered));

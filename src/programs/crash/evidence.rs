@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use seedbed_supervisor::disk::{copy_directory, digest_of_directory, set_modified};
+use seedbed_supervisor::disk::{Uncovered, copy_directory, digest_of_directory, set_modified};
 
 use super::Fault;
 use super::calls::Call;
 use super::checker::{Checker, Checks};
 use super::machine::{FOLDER, TMP, supervised};
 use super::run::{Program, Recording, uncopied};
+use super::search::Search;
 use super::states::States;
 use crate::harness::one_shot::{Ending, GO_ON};
 use crate::harness::points::without_numbers;
@@ -45,6 +46,17 @@ pub fn advice_on_tmp(calls: &[Call], separator: &str) -> String {
              another one in the setup, the command and the check, so give the store a relative path"
         )
     })
+}
+
+/// Why a test is incomplete, if its faults miss writes in this `way` because a file has crossed the
+/// border of the folder.
+fn crossing(way: &Uncovered) -> Option<String> {
+    let Uncovered::CrossesBorder(path) = way else { return None };
+    Some(format!(
+        "{} is moved or linked into or out of the folder, so faults miss its data and earlier \
+         writes: copy the file, or keep both paths in the folder or in /tmp",
+        path.display()
+    ))
 }
 
 impl Controls<'_> {
@@ -129,7 +141,7 @@ impl Controls<'_> {
     pub fn verdict(
         &self,
         uncovered_reads: &BTreeSet<PathBuf>,
-        has_overflowed: bool,
+        search: &Search,
         caveats: &mut Vec<String>,
     ) -> Result<Verdict, String> {
         if let Some(path) = uncovered_reads.first() {
@@ -138,6 +150,8 @@ impl Controls<'_> {
                  covers it: keep that file in the folder",
                 path.display()
             )));
+        } else if let Some(reason) = search.uncovered.iter().find_map(crossing) {
+            return Ok(Verdict::incomplete(reason));
         } else if let Some(verdict) = self.vacuity(caveats)? {
             return Ok(verdict);
         }
@@ -154,7 +168,7 @@ impl Controls<'_> {
         let missing = [
             printed.and_then(|promises| promises.missing_evidence(calls.len())),
             leaves_process.then_some("the command leaves a process behind: wait for it, or end it"),
-            has_overflowed.then_some(overflow),
+            search.has_overflowed.then_some(overflow),
             is_sample.then_some("only a sample of the points is tried"),
         ];
         Ok(missing.into_iter().flatten().next().map_or(Verdict::Holds, Verdict::incomplete))

@@ -24,8 +24,8 @@
 //! | `saved` | the saved states of failures |
 //! | `report`, `page` | the result, as text, JSON and HTML |
 //! | `findings` | the checks of all states, on all cores |
-//! | `evidence` | the controls, which decide whether a search without a failure is a pass |
 //! | `search` | all distinct states, from the mildest fault on |
+//! | `evidence` | the controls, which decide whether a search without a failure is a pass |
 //! | `course` | the course of a test, from its setup to its report |
 
 mod calls;

@@ -32,7 +32,7 @@ pub struct Search {
     /// The distinct states of the plain series.
     plain: Vec<Position>,
     pub coverage: Coverage,
-    /// The writes of the runs with disk errors that no fault undoes.
+    /// The writes that no fault undoes.
     pub uncovered: BTreeSet<Uncovered>,
     /// Whether a limit of the disk has kept a power loss from undoing some operation.
     pub has_overflowed: bool,
@@ -43,6 +43,7 @@ impl Search {
     pub fn run(&mut self, collector: &mut Collector<'_>) -> Result<(), String> {
         let (states, shows_progress) = (collector.states, collector.options.shows_progress);
         let test = states.workload.test;
+        self.uncovered.extend(states.recording.uncovered.iter().cloned());
         let count = |what, total: usize| Progress::start(what, Some(total as u64), shows_progress);
         self.run_at_points(collector, Series::Plain, count("points", states.moments.len()))?;
         let injections = states.injections();
@@ -65,6 +66,9 @@ impl Search {
                 progress.at(self.coverage.recoveries as u64);
                 let series = Series::Recovery(position);
                 let Some(run) = self.run_series(collector, series, None)? else { return Ok(()) };
+                let crossings =
+                    run.uncovered.iter().filter(|way| matches!(way, Uncovered::CrossesBorder(_)));
+                crossings.for_each(|way| way.clone().add_to(&mut self.uncovered));
                 self.coverage.recoveries += 1;
                 self.coverage.limited_runs += usize::from(run.has_met_limit());
                 self.coverage.recovery_points += run.calls.len();

@@ -13,6 +13,7 @@ pub fn all() -> Vec<Trial> {
         a_store_in_tmp_is_tested_and_saved,
         a_store_in_tmp_that_cannot_be_tested_gets_a_remedy,
         promises_that_are_partly_buffered_are_noticed,
+        a_file_that_crosses_the_border_of_the_folder_is_incomplete,
     ]
 }
 
@@ -77,5 +78,26 @@ fn promises_that_are_partly_buffered_are_noticed() {
         (r#": > log; sh add 1 "%s%.0s\n"; sh add "2 3" "%s\n%s\n""#, 0, "at 4 points (only"),
     ] {
         folder.expect(&crash(check, &format!("sh -c '{script}'")), status, text);
+    }
+}
+
+fn a_file_that_crosses_the_border_of_the_folder_is_incomplete() {
+    let (folder, home) = (folder(), TempDir::new_in("/var/tmp").unwrap());
+    for (script, status) in [
+        ("echo new > $out/n; mv $out/n config", 3),
+        ("echo new > $out/n; ln $out/n n; mv n config", 3),
+        ("echo new > /dev/shm/n; mv /dev/shm/n config", 3),
+        ("echo new > n; : > x; mv x $out/x; mv n config", 3),
+        (": > n; ln n /dev/shm/n; echo new > /dev/shm/n; sync; mv n config", 3),
+        ("echo new > /tmp/n; ln /tmp/n n; sync n .; mv /tmp/n config", 0),
+    ] {
+        let command =
+            format!("sh -ec 'out=$0; {script}; sync .; echo a' {}", home.path().display());
+        // A rename needs the copy of the folder on the same file system.
+        let mut test = folder.command(&crash("--no-disk-errors", &command));
+        let output = test.env("TMPDIR", home.path()).output().unwrap();
+        assert_eq!(output.status.code(), Some(status), "{script}: {output:?}");
+        let has_remedy = String::from_utf8_lossy(&output.stdout).contains("keep both paths in");
+        assert_eq!(has_remedy, status == 3, "{output:?}");
     }
 }

@@ -302,6 +302,7 @@ impl Recorder {
         execute: impl FnOnce() -> nix::Result<i64>,
     ) -> nix::Result<i64> {
         let (from, to) = (self.place(from), self.place(to));
+        let crossing = self.crossing(&from, &to);
         let crosses_border = from.is_ok() != to.is_ok();
         let change = from.and_then(|from| {
             let to = to?;
@@ -321,6 +322,7 @@ impl Recorder {
         });
         let result = execute()?;
         if result >= 0 {
+            crossing.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
             if crosses_border {
                 self.log.count_unlogged();
                 self.write_back_all();
@@ -328,6 +330,26 @@ impl Recorder {
             self.add_directory_operation(change);
         }
         Ok(result)
+    }
+
+    /// Notes that the file at the real path `from` has got the further name `to`.
+    pub fn linked(&mut self, from: &Path, to: &Path) {
+        if self.follows_linux() {
+            let (from, to) = (self.place(from), self.place(to));
+            self.crossing(&from, &to).into_iter().for_each(|way| way.add_to(&mut self.uncovered));
+        }
+    }
+
+    /// The report of a rename or a link of which only one place is on the disk. The log knows
+    /// neither what was synced outside, nor what is written there later.
+    fn crossing(
+        &self,
+        from: &Result<Place, Unlogged>,
+        to: &Result<Place, Unlogged>,
+    ) -> Option<Uncovered> {
+        let inside = from.as_ref().ok().xor(to.as_ref().ok()).filter(|_| self.follows_linux())?;
+        let directory = fs::read_link(inside.directory.path()).unwrap_or_default();
+        Some(Uncovered::CrossesBorder(self.shown(&directory.join(&inside.name))))
     }
 
     fn add_directory_operation(&mut self, change: Result<DirectoryOperation, Unlogged>) {

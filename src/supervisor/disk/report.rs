@@ -91,6 +91,8 @@ pub enum Uncovered {
     SharedMapping(PathBuf),
     /// This file or directory is outside the disk's directory, and was written, created or removed.
     OutsideFolder(PathBuf),
+    /// A rename or a hard link has joined this path on the disk with one outside.
+    CrossesBorder(PathBuf),
     /// The supervisor could not look at a file, for example for lack of descriptors.
     Unrecorded,
     /// A limit of the disk's log has made unsynced operations durable.
@@ -120,6 +122,11 @@ impl fmt::Display for Uncovered {
             Self::OutsideFolder(path) => {
                 write!(f, "writes to {} outside the node's folder", path.display())
             }
+            Self::CrossesBorder(path) => write!(
+                f,
+                "writes before {} is moved or linked into or out of the folder",
+                path.display()
+            ),
             Self::Unrecorded => f.write_str("writes that the supervisor has failed to record"),
             Self::Overflow => f.write_str(
                 "the oldest unsynced writes beyond 4,096 operations, 64 MiB or 256 files",

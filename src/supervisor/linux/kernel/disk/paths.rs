@@ -1,5 +1,6 @@
 //! Records the calls that create, truncate, rename or remove a file by its path.
 
+use std::path::PathBuf;
 use std::{fs, io};
 
 use nix::Result;
@@ -8,8 +9,27 @@ use nix::libc::*;
 
 use crate::disk::{Edit, Recorder, path_of};
 use crate::linux::kernel::descriptors::Descriptors;
-use crate::linux::kernel::path_requests::{Request, followed, path, request};
+use crate::linux::kernel::path_requests::{
+    LINKS_MAX, Request, WORKING_DIRECTORY, followed, path, request,
+};
 use crate::linux::kernel::thread::Syscall;
+
+/// The entry to which `call` makes a hard link, if it makes one. A file without a name has the path
+/// that `/proc` shows.
+fn link_source(call: &Syscall) -> Option<PathBuf> {
+    let (named, flags) = match (call.number(), call.arguments()) {
+        (SYS_link, [name, ..]) => ((WORKING_DIRECTORY, name), 0),
+        (SYS_linkat, [directory, name, _, _, flags, _]) => ((directory, name), flags as i32),
+        _ => return None,
+    };
+    // An empty name leaves a slash after the path of its descriptor.
+    let source = PathBuf::from_iter(path(call, named).ok()?.components());
+    if flags & (AT_SYMLINK_FOLLOW | AT_EMPTY_PATH) == 0 {
+        return Some(source);
+    }
+    let target = |link: &PathBuf| Some(link.parent()?.join(link.read_link().ok()?));
+    std::iter::successors(Some(followed(call, source)), target).take(LINKS_MAX).last()
+}
 
 /// Lets Linux run `call`, tells `recorder` about its change, and returns its result. Returns
 /// `None`, and runs nothing, if the call can change no file.
@@ -54,6 +74,7 @@ pub(super) fn execute(
             let (path, result) = (path(call, named)?, execute()?);
             if result >= 0 {
                 recorder.created(&path);
+                link_source(call).inspect(|source| recorder.linked(source, &path));
             }
             result
         }
