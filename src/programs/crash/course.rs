@@ -52,6 +52,29 @@ fn record(workload: &Workload<'_>, end: &Path, options: &Options<'_>) -> Result<
     }
 }
 
+/// Checks all states. If only a disk error makes the command change some file of the host, a search
+/// without a failure is repeated, to see whether the check reads that file.
+fn check_states(
+    states: &States<'_>,
+    checks: &Checks<'_>,
+    options: &Options<'_>,
+) -> Result<(Search, Findings), String> {
+    let search_with = |checks: &Checks<'_>| {
+        let mut search = Search::default();
+        let findings = findings::check_all((states, checks), options, &mut |it| search.run(it));
+        findings.map(|findings| (search, findings))
+    };
+    let (search, findings) = search_with(checks)?;
+    let may_pass = findings.groups.is_empty() && findings.early_end.is_none();
+    if may_pass && !search.changed_on_host.is_subset(checks.uncovered) {
+        return search_with(&Checks {
+            uncovered: &(checks.uncovered | &search.changed_on_host),
+            ..*checks
+        });
+    }
+    Ok((search, findings))
+}
+
 /// Takes the failures of `findings`, from the mildest cause on. The first ones are saved.
 fn failures(
     findings: &mut Findings,
@@ -166,9 +189,8 @@ impl Test {
             &Checks { test: self, supervisor_failure, uncovered: &recording.changed_on_host };
         let controls = Controls { states, checks, end: &end };
         controls.require_pass()?;
-        let (mut search, mut caveats) = (Search::default(), Vec::new());
-        let mut findings =
-            findings::check_all((states, checks), options, &mut |it| search.run(it))?;
+        let (search, mut findings) = check_states(states, checks, options)?;
+        let mut caveats = Vec::new();
         let failures = failures(&mut findings, states, options)?;
         let verdict = match failures.first() {
             Some(first) => {

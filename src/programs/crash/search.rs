@@ -1,6 +1,7 @@
 //! Makes all distinct states of a crash test, from the mildest cause on, and orders their checks.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use seedbed_supervisor::disk::{Uncovered, digest_of_directory};
 use seedbed_supervisor::local::times_in_directory;
@@ -34,6 +35,8 @@ pub struct Search {
     pub coverage: Coverage,
     /// The writes that no fault undoes.
     pub uncovered: BTreeSet<Uncovered>,
+    /// The host's files that the runs with disk errors have changed.
+    pub changed_on_host: BTreeSet<PathBuf>,
     /// Whether a limit of the disk has kept a power loss from undoing some operation.
     pub has_overflowed: bool,
 }
@@ -55,6 +58,7 @@ impl Search {
             let has_struck = run.calls.iter().any(|call| call.disk_error.is_some());
             self.coverage.disk_errors += usize::from(has_struck);
             self.coverage.limited_runs += usize::from(!has_struck || run.has_met_limit());
+            self.changed_on_host.extend(run.changed_on_host);
             run.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
         }
         drop(progress);

@@ -14,6 +14,7 @@ pub fn all() -> Vec<Trial> {
         a_store_in_tmp_that_cannot_be_tested_gets_a_remedy,
         promises_that_are_partly_buffered_are_noticed,
         a_file_that_crosses_the_border_of_the_folder_is_incomplete,
+        a_check_that_depends_on_a_name_outside_the_folder_is_incomplete,
     ]
 }
 
@@ -99,5 +100,24 @@ fn a_file_that_crosses_the_border_of_the_folder_is_incomplete() {
         assert_eq!(output.status.code(), Some(status), "{script}: {output:?}");
         let has_remedy = String::from_utf8_lossy(&output.stdout).contains("keep both paths in");
         assert_eq!(has_remedy, status == 3, "{output:?}");
+    }
+}
+
+fn a_check_that_depends_on_a_name_outside_the_folder_is_incomplete() {
+    let directory = "rm -rf $f; mkdir $f.0; echo a > $f.0/a; mv $f.0 $f";
+    for (options, change, check) in [
+        ("", directory, "cat $f/a"),
+        ("", directory, "cat <> $f/a"),
+        ("", "ln -sfn new $f", "readlink $f"),
+        ("", "ln -sfn /etc $f", "test -e $f/passwd"),
+        ("", "ln -sfn $PWD/config $f", "cat $f"),
+        ("", "mkdir -p $f", "(cd $f)"),
+        ("--disk-errors", "echo a > a || echo a > $f", "cat $f || :"),
+    ] {
+        let home = TempDir::new_in("/var/tmp").unwrap();
+        let start = format!("f={}/file", home.path().display());
+        let options = format!("--no-power-loss {options} --check '{start}; {check} && sh check'");
+        let command = format!("sh -c '{start}; {change}; sh save unsynced'");
+        folder().expect(&crash(&options, &command), 3, "which the command changes outside");
     }
 }

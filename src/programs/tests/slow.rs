@@ -47,6 +47,7 @@ const SLOW: &[&str] = &[
     "each_ignored_error_is_found_and_named",
     "errors_and_recoveries_do_not_depend_on_the_jobs",
     // crash_evidence.rs
+    "a_check_that_depends_on_a_name_outside_the_folder_is_incomplete",
     "a_check_that_reads_outside_the_folder_is_incomplete",
     // faults.rs
     "replicas_in_memory_survive_only_while_one_is_up",

@@ -11,7 +11,9 @@ use nix::libc::*;
 use super::Kernel;
 use super::descriptors::File;
 use super::disk::{DiskCall, written_file};
-use super::path_requests::{Named, Request, WORKING_DIRECTORY, followed, path, real_path, request};
+use super::path_requests::{
+    LINKS_MAX, Named, Request, WORKING_DIRECTORY, followed, path, real_path, request,
+};
 use super::thread::Syscall;
 use crate::Rules;
 use crate::disk::path_of;
@@ -77,31 +79,71 @@ fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
     }
 }
 
-/// The path that `call` looks up in order to read a file or its metadata, if it does.
+/// The path that `call` looks up in order to read a file or its metadata, if it does. A call that
+/// may create the file that it reads relies only on its directory.
 fn looked_up(call: &Syscall) -> Option<PathBuf> {
-    let [first, second, third, ..] = call.arguments();
-    let reads = |flags: u64| flags as i32 & (O_WRONLY | O_TRUNC | O_CREAT) == 0;
+    let [first, second, ..] = call.arguments();
+    let flags = open_flags(call).unwrap_or(0);
     let named = match call.number() {
-        SYS_open if reads(second) => (WORKING_DIRECTORY, first),
-        SYS_openat if reads(third) => (first, second),
-        SYS_stat | SYS_lstat | SYS_access => (WORKING_DIRECTORY, first),
-        SYS_newfstatat | SYS_statx | SYS_faccessat | SYS_faccessat2 => (first, second),
+        _ if flags & (O_WRONLY | O_TRUNC) != 0 => return None,
+        SYS_open | SYS_stat | SYS_lstat | SYS_access | SYS_readlink | SYS_chdir | SYS_execve
+        | SYS_statfs | SYS_getxattr | SYS_lgetxattr | SYS_listxattr | SYS_llistxattr => {
+            (WORKING_DIRECTORY, first)
+        }
+        SYS_openat | SYS_openat2 | SYS_newfstatat | SYS_statx | SYS_faccessat | SYS_faccessat2
+        | SYS_readlinkat | SYS_execveat => (first, second),
         _ => return None,
     };
     // An empty path stands for a file that is open already, perhaps only for writing.
     call.tracee.read_path(named.1).ok().filter(|bytes| !bytes.is_empty())?;
     let path = path(call, named).ok()?;
-    path.canonicalize().ok().or_else(|| real_path(&path))
+    if flags & O_CREAT == 0 || path.is_symlink() {
+        Some(path)
+    } else {
+        path.parent().map(Path::to_owned)
+    }
+}
+
+/// The flags of `call`, if it opens a file.
+fn open_flags(call: &Syscall) -> Option<i32> {
+    match (call.number(), call.arguments()) {
+        (SYS_open, [_, flags, ..]) | (SYS_openat, [_, _, flags, ..]) => Some(flags as i32),
+        (SYS_openat2, [_, _, address, ..]) => call.tracee.read_value(address).ok(),
+        _ => None,
+    }
+}
+
+/// The real paths of the entries on which a lookup of the absolute `path` depends: its directories,
+/// its symbolic links, and last its file.
+fn entries_on_the_way(path: &Path) -> Vec<PathBuf> {
+    let mut names = Vec::from_iter(path.iter().rev().map(PathBuf::from));
+    let (mut entries, mut walked, mut links) = (Vec::new(), PathBuf::new(), 0);
+    while let Some(name) = names.pop().filter(|_| links <= LINKS_MAX) {
+        if name == Path::new("..") {
+            walked.pop();
+        } else {
+            walked.push(name);
+        }
+        entries.push(walked.clone());
+        if let Ok(target) = walked.read_link() {
+            links += 1;
+            walked.pop();
+            names.extend(target.iter().rev().map(PathBuf::from));
+        }
+    }
+    entries
 }
 
 impl Kernel {
-    fn note_lookup(&self, call: &Syscall) {
+    /// Notes the watched files outside the program's folders on which `call` depends.
+    pub(super) fn note_lookup(&self, call: &Syscall) {
         if let Some(outside) = self.devices.outside.as_ref().filter(|it| it.is_watching())
-            && let Some(real) = looked_up(call)
+            && let Some(path) = looked_up(call)
         {
-            outside.note_lookup(&real);
-            if matches!(call.number(), SYS_open | SYS_openat) {
-                outside.note_listing(&real);
+            let entries = entries_on_the_way(&path);
+            entries.iter().for_each(|real| outside.note_lookup(real));
+            if open_flags(call).is_some_and(|flags| flags & O_CREAT == 0) {
+                entries.last().inspect(|real| outside.note_listing(real));
             }
         }
     }

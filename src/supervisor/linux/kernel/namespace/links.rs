@@ -53,6 +53,7 @@ impl Kernel {
             true => own_link(call.tracee, shown.strip_prefix("/proc/self").ok()?).ok()?,
             false => self.namespace().readable(shown).read_link().ok()?,
         };
+        self.devices.outside.iter().for_each(|outside| outside.note_lookup(shown));
         Some(self.namespace().shown(real))
     }
 

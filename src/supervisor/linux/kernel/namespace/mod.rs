@@ -180,6 +180,7 @@ impl Kernel {
     /// Handles `readlink` and `readlinkat`, and translates the link's target to the path that the
     /// program sees.
     fn read_link(&self, call: &mut Syscall) -> Result<Action> {
+        self.note_lookup(call);
         let index = if call.number() == SYS_readlink { 1 } else { 2 };
         let (address, size) = (call.arguments()[index], call.arguments()[index + 1] as u32);
         let buffer = self.lend(call, 1, &[])?;

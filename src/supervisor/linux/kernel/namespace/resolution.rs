@@ -5,8 +5,9 @@
 //! The exception is a link across the border of a mount that hides its original: see `links`.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+use std::ffi::OsString;
 use std::fs::Metadata;
-use std::os::unix::ffi::OsStrExt;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
@@ -17,11 +18,11 @@ use nix::libc::*;
 use super::links::follows_last_link;
 use super::{is_generated, joined};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::path_requests::{Access, own_link};
+use crate::linux::kernel::path_requests::{Access, own_link, real_path};
 use crate::linux::kernel::thread::Syscall;
 use crate::linux::tracee::Tracee;
 use crate::linux::tracer_error::TracerError;
-use crate::namespace::{PrivateFiles, TMP};
+use crate::namespace::{Mount, PrivateFiles, TMP};
 
 /// The descriptor of the directory where the path in the argument `index` of `call` starts.
 fn start_of(call: &Syscall, index: usize) -> i32 {
@@ -108,7 +109,9 @@ impl Kernel {
         path: &Path,
     ) -> Result<Option<PathBuf>> {
         let is_target = matches!(call.number(), SYS_symlink | SYS_symlinkat) && index == 0;
-        if is_target {
+        if is_target && self.is_link_on_host(call)? {
+            return Ok(None);
+        } else if is_target {
             let has_parents = path.components().any(|it| it == Component::ParentDir);
             let private = self.private_files().filter(|_| !has_parents);
             let real = private.and_then(|it| it.locate(path, Access::Remove)).or_else(|| {
@@ -117,6 +120,25 @@ impl Kernel {
             return Ok(real.filter(|real| real != path));
         }
         self.translate(call, start_of(call, index), path, access_of(call, index)?)
+    }
+
+    /// Whether `call` creates a symbolic link among the host's files, and `links` will follow it.
+    /// Such a link outlasts the machine, so its target must not be a real path of the machine.
+    fn is_link_on_host(&mut self, call: &Syscall) -> Result<bool> {
+        let target = PathBuf::from(OsString::from_vec(call.tracee.read_path(call.arguments()[0])?));
+        let hides_target = |mount: &Mount| mount.hides_original && target.starts_with(&mount.point);
+        if !self.namespace().mounts.iter().any(hides_target) {
+            return Ok(false);
+        }
+        let index = if call.number() == SYS_symlink { 1 } else { 2 };
+        let link = OsString::from_vec(call.tracee.read_path(call.arguments()[index])?);
+        let start = start_of(call, index);
+        let real = self.translate(call, start, link.as_ref(), Access::Change)?;
+        let real =
+            real_path(&real.unwrap_or_else(|| call.tracee.descriptor_path(start).join(link)));
+        Ok(real
+            .zip(self.private_files())
+            .is_some_and(|(real, own)| !real.starts_with(&own.directory)))
     }
 
     /// The real path for `path`, which starts at the descriptor `start` if it is relative; `None`
