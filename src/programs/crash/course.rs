@@ -93,11 +93,11 @@ fn failures(
             Ok(())
         })?;
     }
-    let mut failures = Vec::new();
+    let (test, mut failures) = (states.workload.test, Vec::new());
     for (number, Group { example, ending, is_written, states }) in (1..).zip(groups) {
         let is_saved = is_written && number <= SHOWN_MAX;
         let folder = is_saved.then(|| options.out.join(format!("failure-{number}")));
-        folder.iter().try_for_each(|folder| saved::save(&example, folder))?;
+        folder.iter().try_for_each(|folder| saved::save(test, &example, folder))?;
         let State { id, promises, outage, recovery, .. } = example;
         failures.push(Failure {
             cause: id.harshness().0,

@@ -22,6 +22,8 @@ use crate::servers::cluster::OWN_FOLDER;
 pub const FOLDER: &str = "node";
 /// The name of the machine's `/tmp` within its folder.
 pub const TMP: &str = "tmp";
+/// The name of the machine's `/dev/shm` within its folder.
+pub const SHM: &str = "shm";
 
 /// The commands of a crash test. Their numbers decide their seeds.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -74,6 +76,12 @@ fn shown_folder(test: &Test) -> &Path {
     test.folder.as_deref().unwrap_or(OWN_FOLDER.as_ref())
 }
 
+/// The real path of each folder of the machine in `root`, and the path at which programs see it.
+pub fn shown_paths(test: &Test, root: &Path) -> [[PathBuf; 2]; 3] {
+    [(FOLDER, shown_folder(test)), (TMP, "/tmp".as_ref()), (SHM, "/dev/shm".as_ref())]
+        .map(|(name, shown)| [root.join(name), shown.into()])
+}
+
 impl<'a> Machine<'a> {
     /// A machine whose files in [`FOLDER`] and [`TMP`] have the times of the real files.
     pub fn new(
@@ -81,7 +89,7 @@ impl<'a> Machine<'a> {
         tracer: &'a Tracer,
         root: &'a Path,
     ) -> Result<Machine<'a>, String> {
-        let (folder, memory) = (root.join(FOLDER), root.join("shm"));
+        let (folder, memory) = (root.join(FOLDER), root.join(SHM));
         let created = [&folder, &memory]
             .into_iter()
             .try_for_each(fs::create_dir_all)

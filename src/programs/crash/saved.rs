@@ -2,17 +2,18 @@
 //!
 //! A state such as `failure-1` is a copy of the test's folder. Beside it, `failure-1.promises` has
 //! the promises, and `failure-1.tmp` has what was written to `/tmp`, if anything was.
+//! Symbolic links have the targets that the command has given them, so a state can be moved.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
-use seedbed_supervisor::disk::copy_directory;
+use seedbed_supervisor::disk::copy_with_targets;
 use seedbed_support::output::unwritable;
 
 use super::Test;
 use super::checker::{Checker, Checks};
-use super::machine::{FOLDER, SupervisorFailure, TMP, supervised};
+use super::machine::{FOLDER, SupervisorFailure, TMP, shown_paths, supervised};
 use super::run::uncopied;
 use super::states::State;
 use crate::harness::one_shot::Ending;
@@ -26,11 +27,12 @@ const BACKTRACES: [(&str, &str); 3] =
     [("RUST_BACKTRACE", "1"), ("GOTRACEBACK", "all"), ("PYTHONFAULTHANDLER", "1")];
 
 /// Saves `state` in the folder `path`, and beside it.
-pub fn save(state: &State, path: &Path) -> Result<(), String> {
+pub fn save(test: &Test, state: &State, path: &Path) -> Result<(), String> {
+    let targets = shown_paths(test, &state.root);
     let write = || -> io::Result<()> {
-        copy_directory(&state.root.join(FOLDER), path, &[])?;
+        copy_with_targets(&state.root.join(FOLDER), path, &targets)?;
         if state.root.join(TMP).read_dir()?.next().is_some() {
-            copy_directory(&state.root.join(TMP), &path.with_extension(TMP), &[])?;
+            copy_with_targets(&state.root.join(TMP), &path.with_extension(TMP), &targets)?;
         }
         let promises = String::from_iter(state.promises.iter().flat_map(|line| [line, "\n"]));
         fs::write(path.with_extension(PROMISES), promises)
@@ -39,13 +41,14 @@ pub fn save(state: &State, path: &Path) -> Result<(), String> {
 }
 
 /// Copies the state that is saved at `path` to a machine's folder `root`, and returns its promises.
-fn load(path: &Path, root: &Path) -> io::Result<Vec<String>> {
+fn load(test: &Test, path: &Path, root: &Path) -> io::Result<Vec<String>> {
+    let targets = shown_paths(test, root).map(|[real, shown]| [shown, real]);
     let path = path.canonicalize()?;
     let promises = fs::read_to_string(path.with_extension(PROMISES))?;
     fs::create_dir(root)?;
-    copy_directory(&path, &root.join(FOLDER), &[])?;
+    copy_with_targets(&path, &root.join(FOLDER), &targets)?;
     if path.with_extension(TMP).is_dir() {
-        copy_directory(&path.with_extension(TMP), &root.join(TMP), &[])?;
+        copy_with_targets(&path.with_extension(TMP), &root.join(TMP), &targets)?;
     }
     Ok(promises.lines().map(str::to_owned).collect())
 }
@@ -70,7 +73,7 @@ impl Test {
         let scratch = scratch::folder().map_err(uncopied)?;
         scratch::set_mode(scratch.path(), 0o711).map_err(uncopied)?;
         let (root, name) = (scratch.path().join("saved"), path.display());
-        let promises = load(path, &root).map_err(|error| {
+        let promises = load(&self, path, &root).map_err(|error| {
             format!("{name} is no saved state, with a file `.{PROMISES}` beside it: {error}")
         })?;
         let (supervisor_failure, uncovered) = (&SupervisorFailure::new(), &BTreeSet::new());

@@ -15,6 +15,7 @@ pub fn all() -> Vec<Trial> {
         the_printed_command_checks_a_copy_of_the_saved_state_again,
         a_search_can_stop_at_its_first_failure,
         an_interrupt_reports_the_failures_so_far,
+        a_saved_state_keeps_its_absolute_links_wherever_it_is,
     ]
 }
 
@@ -80,4 +81,16 @@ fn an_interrupt_reports_the_failures_so_far() {
     assert_eq!(found["early_end"], "interrupt");
     let state = found["failures"][0]["folder"].as_str().unwrap();
     assert_eq!(folder.read(&format!("{state}/config")), "");
+}
+
+fn a_saved_state_keeps_its_absolute_links_wherever_it_is() {
+    for (file, link) in [("$PWD/db", "link"), ("/tmp/db", "link"), ("$PWD/db", "/tmp/link")] {
+        let folder = folder();
+        let options = format!("--no-power-loss --check 'test ! -e {link} || test -s {link}'");
+        let command = format!("sh -c 'ln -s {file} {link}; echo new > {file}; echo saved'");
+        let found = report(&folder, (&options, &command), 1);
+        let state = folder.path(found["failures"][0]["folder"].as_str().unwrap());
+        std::fs::rename(state.parent().unwrap(), folder.path("moved")).unwrap();
+        folder.expect(&crash(&format!("{options} --recheck moved/failure-1"), ""), 1, "status 1");
+    }
 }

@@ -48,7 +48,8 @@ fn copy_attributes(file: &Inode, path: &Path) -> io::Result<()> {
 
 /// A copy of files from one directory to another, which knows the copy of each file.
 pub(super) struct Copier<'a> {
-    from: &'a Path,
+    /// The directories into which symbolic links may lead, each with its replacement in a copy.
+    targets: Vec<[PathBuf; 2]>,
     to: &'a Path,
     /// The path of the copy of each file, by the identity of the original.
     paths: BTreeMap<Identity, PathBuf>,
@@ -62,7 +63,7 @@ impl<'a> Copier<'a> {
     /// A copier for files below `from`. A symbolic link into `from` gets the same target in `to`.
     pub fn new(from: &'a Path, to: &'a Path) -> Copier<'a> {
         Copier {
-            from,
+            targets: vec![[from.into(), to.into()]],
             to,
             paths: BTreeMap::new(),
             handles: BTreeMap::new(),
@@ -78,7 +79,10 @@ impl<'a> Copier<'a> {
             fs::create_dir_all(path)?;
         } else if metadata.is_symlink() {
             let target = file.link_target()?;
-            let moved = target.strip_prefix(self.from).map(|rest| self.to.join(rest));
+            let moved = self
+                .targets
+                .iter()
+                .find_map(|[old, new]| Some(new.join(target.strip_prefix(old).ok()?)));
             return symlink(moved.unwrap_or(target), path);
         } else if metadata.is_file() {
             contents::copy(&file.open(false)?, &File::create_new(path)?)?;
@@ -160,6 +164,12 @@ pub fn set_modified(path: &Path, time: SystemTime) -> io::Result<()> {
 /// `from` gets the same target in `to`.
 pub fn copy_directory(from: &Path, to: &Path, omitted: &[PathBuf]) -> io::Result<()> {
     Copier::new(from, to).copy_tree(from, to, omitted)
+}
+
+/// Copies the directory `from` to `to`. A symbolic link into the first directory of a pair of
+/// `targets` leads into the second one instead.
+pub fn copy_with_targets(from: &Path, to: &Path, targets: &[[PathBuf; 2]]) -> io::Result<()> {
+    Copier { targets: targets.to_vec(), ..Copier::new(from, to) }.copy_tree(from, to, &[])
 }
 
 /// The paths of all entries below `directory`, in ascending order, with their metadata.

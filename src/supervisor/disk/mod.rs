@@ -41,13 +41,13 @@ use std::path::Path;
 use std::rc::Rc;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use copy::{copy_directory, digest_of_directory, set_modified};
+pub use copy::{copy_directory, copy_with_targets, digest_of_directory, set_modified};
 pub use image::{Image, LostOperation};
 pub use report::{Origin, PowerLoss, Uncovered};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 use unsupported::Recorder;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unsupported::{copy_directory, digest_of_directory, set_modified};
+pub use unsupported::{copy_directory, copy_with_targets, digest_of_directory, set_modified};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) use {
     contents::Edit, copy::entries_below, inode::Identity, inode::path_of, log::Scope,

@@ -77,6 +77,11 @@ pub fn copy_directory(_: &Path, _: &Path, _: &[PathBuf]) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
+/// Fails, since only supervised programs need such a copy.
+pub fn copy_with_targets(_: &Path, _: &Path, _: &[[PathBuf; 2]]) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 /// Fails, since only supervised programs need such a digest.
 pub fn digest_of_directory(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
