@@ -92,7 +92,7 @@ pub struct Point {
     /// What the call does.
     pub kind: CallKind,
     /// The path of the file, from the program's first working directory or else absolute. A send
-    /// has none, and nor has a sync of the whole disk.
+    /// has none, and nor has `sync`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// The new path of a rename.
@@ -101,8 +101,7 @@ pub struct Point {
 }
 
 impl Point {
-    /// Whether a disk error can hit the call. None hits a sync of the whole disk, since `sync` has
-    /// no result.
+    /// Whether a disk error can hit the call. None hits `sync`, which has no result.
     pub fn can_fail(&self) -> bool {
         self.kind.can_fail() && self.path.is_some()
     }

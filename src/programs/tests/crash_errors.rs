@@ -3,11 +3,11 @@
 use libtest_mimic::Trial;
 use serde_json::json;
 
-use crate::common::Folder;
+use crate::common::{Folder, python};
 use crate::crash::{crash, folder, report};
 
 pub fn all() -> Vec<Trial> {
-    trials![
+    let mut trials = trials![
         each_ignored_error_is_found_and_named,
         a_power_loss_interrupts_the_handling_of_an_error,
         a_failed_sync_needs_its_write_again,
@@ -16,7 +16,15 @@ pub fn all() -> Vec<Trial> {
         a_crash_in_the_recovery_needs_its_switch,
         a_recovery_that_is_not_tested_is_named,
         errors_and_recoveries_do_not_depend_on_the_jobs,
-    ]
+        a_failed_syncfs_loses_the_data_of_all_files,
+    ];
+    let with_python = trials![
+        a_file_without_a_name_gets_errors,
+        each_open_description_gets_the_error_of_a_sync_once,
+        a_copy_is_one_write_with_its_length,
+    ];
+    trials.extend(with_python.into_iter().map(|trial| trial.with_ignored_flag(true)));
+    trials
 }
 
 fn each_ignored_error_is_found_and_named() {
@@ -138,4 +146,63 @@ fn errors_and_recoveries_do_not_depend_on_the_jobs() {
         folder.expect(&recovery(&folder, "early", &options), 1, "recovery-crash")
     });
     assert_eq!(one, other);
+}
+
+fn a_failed_syncfs_loses_the_data_of_all_files() {
+    for (syncs, status) in [
+        ("sync -f .", 0),
+        ("sync -f . || sync -f .", 1),
+        ("sync -f . || sync n", 0),
+        ("sync n || sync -f .", 0),
+    ] {
+        let script = format!("echo a > a; echo new > n; {syncs}; mv n config; sync; echo a");
+        let text = if status == 1 { "5 sync (filesystem) (fails with EIO)" } else { "no failure" };
+        let command = format!("sh -ec '{script}'");
+        folder().expect(&crash("--file-system journaled", &command), status, text);
+    }
+}
+
+/// Tests a line of Python that writes the file `n`, which then replaces `config`.
+fn test_python(line: &str, status: i32, text: &str) {
+    let start = "from posix import *\ndef ignore(call, *arguments):\n try: call(*arguments)\n \
+                 except OSError: pass\nnew = b'new\\n'";
+    let folder = folder();
+    folder.write(
+        "work/store.py",
+        &format!("{start}\n{line}\nrename('n', 'config'); sync(); print(1)"),
+    );
+    let command = format!("{} -S store.py", python());
+    folder.expect(&crash("--file-system journaled", &command), status, text);
+}
+
+fn a_file_without_a_name_gets_errors() {
+    for (calls, status, text) in [
+        ("ignore(write, f, new); fsync(f)", 1, "1 write (unnamed), 4 bytes at 0 (fails"),
+        ("write(f, new); ignore(fsync, f)", 1, "2 sync (unnamed) (fails"),
+        ("write(f, new); fsync(f)", 0, "no failure"),
+    ] {
+        let link = "link(f'/proc/self/fd/{f}', 'n', src_dir_fd=f); fsync(f)";
+        test_python(&format!("f = open('.', O_TMPFILE | O_RDWR); {calls}; {link}"), status, text);
+    }
+}
+
+fn each_open_description_gets_the_error_of_a_sync_once() {
+    let start = "f = open('n', O_CREAT | O_RDWR); other = open('n', 0); same = dup(f)";
+    for (retry, status) in [
+        ("fsync(other)", 0),
+        ("fsync(same)", 1),
+        ("ignore(fsync, other); fsync(other)", 1),
+        ("close(other); fsync(open('n', 0))", 1),
+    ] {
+        let text = if status == 1 { "only after a disk error" } else { "no failure" };
+        test_python(&format!("{start}; write(f, new); ignore(fsync, f); {retry}"), status, text);
+    }
+}
+
+fn a_copy_is_one_write_with_its_length() {
+    let start = "a, f = (open(name, O_CREAT | O_RDWR) for name in 'an'); pwrite(a, new, 0)";
+    for copy in ["copy_file_range(a, f, 99)", "sendfile(f, a, None, 99)"] {
+        let calls = "4 write n, 4 bytes at 0\n             5 rename";
+        test_python(&format!("{start}; {copy}; {copy}"), 1, calls);
+    }
 }

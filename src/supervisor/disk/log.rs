@@ -140,6 +140,12 @@ impl Log {
         self.next
     }
 
+    /// The files with unsynced edits, in the order of their oldest ones.
+    pub fn edited_files(&self) -> impl Iterator<Item = Identity> {
+        let files = self.files.iter().map(|(identity, file)| (file.edits[0].serial, *identity));
+        BTreeMap::from_iter(files).into_values()
+    }
+
     /// Counts a change that is not logged, so that later images get other signatures.
     pub fn count_unlogged(&mut self) {
         self.next += 1;
@@ -268,7 +274,12 @@ impl Log {
             Some(seed) => outcome::lost_in_failed_sync(seed, dirty.len()),
             None => vec![true; dirty.len()],
         };
-        let mut lost = LostPages { inode: Rc::clone(inode), on_disk: BTreeMap::new(), writes };
+        let mut lost = LostPages {
+            inode: Rc::clone(inode),
+            serial: edits[0].serial,
+            on_disk: BTreeMap::new(),
+            writes,
+        };
         for (start, _) in dirty.into_iter().zip(is_lost).filter(|(_, is_lost)| *is_lost) {
             let cached = pages::read(inode, start..start + PAGE, PAGE)?.remove(&start);
             let mut page = cached.unwrap_or_else(|| vec![0; PAGE as usize]);

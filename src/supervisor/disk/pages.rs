@@ -91,6 +91,8 @@ impl MappedFile {
 /// The pages of a file that a failed sync has marked as clean, although the disk lacks them.
 pub(super) struct LostPages {
     pub inode: Rc<Inode>,
+    /// The serial number of the file's oldest edit in the log, when its sync failed.
+    pub serial: u64,
     /// What the disk has in the place of each lost page.
     pub on_disk: Pages,
     /// The writes that the last failed sync was to make durable, with their bytes.

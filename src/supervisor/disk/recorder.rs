@@ -20,7 +20,7 @@ use super::log::{BYTES_MAX, Log, Scope, Serial};
 use super::names::{DirectoryOperation, Place};
 use super::pages::{LostPages, MappedFile};
 use super::report::{Origin, Originals, PowerLoss, Revived, Uncovered};
-use crate::point::{CallKind, Point};
+use crate::point::{CallKind, DiskError, Point};
 
 /// The directories whose contents are on no disk.
 const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -53,6 +53,13 @@ struct Sync {
     result: i64,
 }
 
+/// The errors of writeback that no sync of their file, or no `syncfs`, has reported yet.
+#[derive(Default)]
+pub(crate) struct UnseenErrors {
+    pub of_files: BTreeMap<Identity, DiskError>,
+    pub of_file_system: Option<DiskError>,
+}
+
 /// The state of a `Disk`: its undo log, its running syncs, and the writes that it can't undo.
 #[derive(Default)]
 pub(crate) struct Recorder {
@@ -79,6 +86,8 @@ pub(crate) struct Recorder {
     mapped: BTreeMap<Identity, MappedFile>,
     /// The pages that failed syncs have lost, by their files.
     lost_pages: BTreeMap<Identity, LostPages>,
+    /// The errors that later syncs have to report; `None` until a sync has failed to write a file.
+    pub unseen_errors: Option<UnseenErrors>,
 }
 
 impl Recorder {

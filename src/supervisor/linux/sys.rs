@@ -396,3 +396,16 @@ impl Drop for SharedWords {
         unsafe { libc::munmap(self.0, size_of::<[i64; WORDS]>()) };
     }
 }
+
+/// The signal that the description of `file` sends when I/O is possible, or 0 for the default.
+pub(super) fn io_signal(file: &OwnedFd) -> Result<i32> {
+    const F_GETSIG: i32 = 11;
+    // SAFETY: The descriptor is open, and this command has no argument.
+    Errno::result(unsafe { libc::fcntl(file.as_raw_fd(), F_GETSIG) })
+}
+
+pub(super) fn set_io_signal(file: &OwnedFd, signal: i32) -> Result<()> {
+    const F_SETSIG: i32 = 10;
+    // SAFETY: The descriptor is open, and the argument of this command is no pointer.
+    Errno::result(unsafe { libc::fcntl(file.as_raw_fd(), F_SETSIG, signal) }).map(drop)
+}

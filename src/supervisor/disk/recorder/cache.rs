@@ -1,5 +1,6 @@
 //! Keeps the log in step with the pages that no system call shows: mapped ones, and lost ones.
 
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 use std::path::Path;
@@ -116,17 +117,30 @@ impl Recorder {
     }
 
     /// Ends the sync of `thread` with a failure, in which `seed` decides which pages are lost.
-    pub fn fail_sync(&mut self, thread: i32, seed: u64) {
-        let Some(Sync { scope, end, .. }) = self.syncs.remove(&thread) else { return };
-        match self.log.fail_sync(scope, end, (!self.has_total_sync_failures).then_some(seed)) {
-            Ok(Some(mut lost)) => {
-                let earlier = self.lost_pages.remove(&lost.inode.identity);
-                lost.on_disk.extend(earlier.into_iter().flat_map(|earlier| earlier.on_disk));
-                self.lost_pages.insert(lost.inode.identity, lost);
+    /// Returns the files that the sync had to write.
+    pub fn fail_sync(&mut self, thread: i32, seed: u64) -> Vec<Identity> {
+        let Some(Sync { scope, end, .. }) = self.syncs.remove(&thread) else { return Vec::new() };
+        let scopes = match scope {
+            Scope::All if self.follows_linux() => {
+                self.log.edited_files().map(Scope::File).collect()
             }
-            Ok(None) => {}
-            Err(error) => self.skip(error.into()),
+            _ => vec![scope],
+        };
+        let mut files = Vec::new();
+        for (index, scope) in (0..).zip(scopes) {
+            let seed = (!self.has_total_sync_failures).then_some(seed.wrapping_add(index));
+            match self.log.fail_sync(scope, end, seed) {
+                Ok(Some(mut lost)) => {
+                    let earlier = self.lost_pages.remove(&lost.inode.identity);
+                    lost.on_disk.extend(earlier.into_iter().flat_map(|earlier| earlier.on_disk));
+                    files.push(lost.inode.identity);
+                    self.lost_pages.insert(lost.inode.identity, lost);
+                }
+                Ok(None) => {}
+                Err(error) => self.skip(error.into()),
+            }
         }
+        files
     }
 
     pub fn few_images(&mut self, seed: u64) -> Vec<Image> {
@@ -141,7 +155,9 @@ impl Recorder {
 
     /// `image`, without those pages of failed syncs for which `is_evicted` says so.
     fn with_evictions(&self, mut image: Image, is_evicted: &mut dyn FnMut() -> bool) -> Image {
-        for (file, lost) in &self.lost_pages {
+        // The order of identities differs from run to run.
+        let files = BTreeMap::from_iter(self.lost_pages.iter().map(|it| (it.1.serial, it)));
+        for (file, lost) in files.into_values() {
             let starts = Vec::from_iter(lost.on_disk.keys().copied().filter(|_| is_evicted()));
             let mut hasher = DefaultHasher::new();
             (image.signature, &starts).hash(&mut hasher);
@@ -157,6 +173,7 @@ impl Recorder {
     pub fn evict_lost_pages(&mut self) -> io::Result<usize> {
         self.log_mapped_writes(Scope::All);
         self.mapped.clear();
+        self.unseen_errors = None;
         std::mem::take(&mut self.lost_pages).values().map(LostPages::evict).sum()
     }
 }

@@ -6,20 +6,23 @@ use std::path::Path;
 use std::sync::Arc;
 
 use nix::Result;
-use nix::errno::Errno;
 use nix::libc::*;
 use nix::sys::stat::fstat;
-use rand_chacha::rand_core::Rng;
 
 use super::descriptors::File;
-use super::disk::{DiskCall, extent, synced_mapping, written_file};
+use super::disk::{DiskCall, errno_of, extent, length_of_copy, synced_mapping, written_file};
 use super::path_requests::{Named, Request, followed, path, real_path, request};
 use super::thread::{Action, Syscall};
 use super::{Kernel, attribute_requests};
 use crate::disk::path_of;
 use crate::namespace::TMP;
 use crate::output::Stream;
-use crate::point::{CallKind, Decision, DiskError, Point};
+use crate::point::{CallKind, Decision, Point};
+
+/// The name that a point has for a file without one.
+const UNNAMED: &str = "(unnamed)";
+/// The path of the point of `syncfs`.
+const FILE_SYSTEM: &str = "(filesystem)";
 
 /// A function that gives the point at which a call is, if it is at one.
 type FindPoint<'a> = &'a dyn Fn(&Kernel, &Syscall) -> Option<Point>;
@@ -48,11 +51,28 @@ impl Kernel {
         Some(Point { kind, path: Some(self.path_on_disk(real)?), to: None })
     }
 
-    /// The point of a call of this `kind` on `file`. A file without a name has none, because no
-    /// restart finds it.
+    fn disk_follows_linux(&self) -> bool {
+        self.devices.disk.as_ref().is_some_and(|disk| disk.recorder().follows_linux())
+    }
+
+    /// The point of a call of this `kind` on `file`. No restart finds a file without a name, but
+    /// its calls can fail, and it may yet be linked or copied.
     fn point_on(&self, kind: CallKind, file: &File) -> Option<Point> {
-        let has_name = fstat(&file.fd).is_ok_and(|status| status.st_nlink > 0);
-        self.point_at(kind, &fs::read_link(path_of(&file.fd)).ok().filter(|_| has_name)?)
+        let real = fs::read_link(path_of(&file.fd)).ok()?;
+        if !self.disk_follows_linux() {
+            let has_name = fstat(&file.fd).is_ok_and(|status| status.st_nlink > 0);
+            return self.point_at(kind, &real).filter(|_| has_name);
+        }
+        // Even after a link, `/proc` shows a file from `O_TMPFILE` by its real inode number.
+        let is_unnamed = real.as_os_str().as_encoded_bytes().ends_with(b" (deleted)");
+        self.point_at(kind, &if is_unnamed { real.with_file_name(UNNAMED) } else { real })
+    }
+
+    /// The point of a `call` that writes to `file`. A copy from the end of a file has none.
+    fn point_of_write(&self, call: &Syscall, file: &File) -> Option<Point> {
+        let descriptors = &self.processes[&call.process].descriptors;
+        let is_empty = self.disk_follows_linux() && length_of_copy(call, descriptors) == Some(0);
+        self.point_on(CallKind::Write, file).filter(|_| !is_empty)
     }
 
     /// The point of a `call` that sends, or that splices into a file.
@@ -66,7 +86,7 @@ impl Kernel {
         let descriptors = &self.processes[&call.process].descriptors;
         let file = descriptors.get(call.arguments()[index] as i32).ok()?;
         if file.kind() == S_IFREG && matches!(call.number(), SYS_sendfile | SYS_splice) {
-            return self.point_on(CallKind::Write, &file);
+            return self.point_of_write(call, &file);
         }
         let is_send = match &self.sockets {
             Some(sockets) => file.kind() == S_IFSOCK && sockets.handle(&file).is_some(),
@@ -94,12 +114,14 @@ impl Kernel {
             }
             (DiskCall::Write, SYS_ftruncate) => self.point_on(CallKind::Truncate, &*written()?),
             (DiskCall::Write, SYS_fallocate) => self.point_on(CallKind::Allocate, &*written()?),
-            (DiskCall::Write, _) => self.point_on(CallKind::Write, &*written()?),
+            (DiskCall::Write, _) => self.point_of_write(call, &*written()?),
             (DiskCall::Sync, SYS_sync_file_range) if self.devices.disk.is_some() => {
                 self.point_on(CallKind::SyncFileRange, &*self.file(call).ok()?)
             }
             (DiskCall::Sync, SYS_sync | SYS_syncfs) if ends_sync => {
-                Some(Point { kind: CallKind::Sync, path: None, to: None })
+                let can_fail = call.number() == SYS_syncfs && self.disk_follows_linux();
+                let path = can_fail.then(|| FILE_SYSTEM.to_owned());
+                Some(Point { kind: CallKind::Sync, path, to: None })
             }
             (DiskCall::Sync, SYS_msync) if ends_sync => {
                 self.point_at(CallKind::Sync, &synced_mapping(call)?.file)
@@ -157,11 +179,10 @@ impl Kernel {
             Decision::Proceed => Ok(None),
             Decision::Stop => Ok(Some(Action::Stop(Point::clone(&point)))),
             Decision::Fail(error) => {
-                if let Some(disk) = self.devices.disk.as_ref().filter(|_| call.deadline.is_some()) {
-                    disk.recorder()
-                        .fail_sync(call.tracee.0.as_raw(), self.scheduler.random.next_u64());
+                if call.deadline.is_some() {
+                    self.fail_sync(call, error);
                 }
-                Err(if error == DiskError::Eio { Errno::EIO } else { Errno::ENOSPC })
+                Err(errno_of(error))
             }
         }
     }

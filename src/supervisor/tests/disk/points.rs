@@ -30,6 +30,15 @@ fn each_call_that_changes_or_syncs_a_file_is_one_point() {
 }
 
 #[test]
+fn a_file_without_a_name_has_points_on_the_current_disk() {
+    with_machine(super::writeback::posix, |machine| {
+        machine.reset(&[]);
+        machine.run("tmpfile a g; memfd");
+        assert_eq!(machine.points.seen.take().join("; "), "write (unnamed); create g");
+    });
+}
+
+#[test]
 fn a_step_ends_before_its_call_and_an_image_names_what_it_lacks() {
     with_machine(super::writeback::posix, |machine| {
         machine.reset(&[("f", b"old")]);

@@ -29,17 +29,36 @@ pub(in crate::linux::kernel) fn extent(
             (Some(bytes.start), bytes.end - bytes.start)
         }
         // The length of such a transfer is known only afterwards.
-        (SYS_sendfile | SYS_splice, _) => return None,
+        (SYS_splice, _) => return None,
         _ if kind == CallKind::Write => {
             let file = writes::written_file(call, descriptors)?;
             let offset = writes::offset(call, &file).ok()?;
-            let length = writes::count(call, descriptors).ok()?;
+            let length = length_of_copy(call, descriptors)
+                .or_else(|| writes::count(call, descriptors).ok())?;
             let short_length = short_length(&file, offset, length);
             return Some(Extent { offset: Some(offset), length, short_length });
         }
         _ => return None,
     };
     Some(Extent { offset, length, short_length: None })
+}
+
+/// The number of bytes that `call` copies from a regular file, if it is such a copy.
+pub(in crate::linux::kernel) fn length_of_copy(
+    call: &Syscall,
+    descriptors: &Descriptors,
+) -> Option<u64> {
+    let ((SYS_copy_file_range, [source, address, _, _, count, _])
+    | (SYS_sendfile, [_, source, address, count, ..])) = (call.number(), call.arguments())
+    else {
+        return None;
+    };
+    let source = descriptors.get(source as i32).ok().filter(|file| file.kind() == S_IFREG)?;
+    let start = match address {
+        0 => writes::position(call, &source),
+        _ => call.tracee.read_value(address),
+    };
+    Some(count.min(writes::length(&source).ok()?.saturating_sub(start.ok()?)))
 }
 
 /// The bytes that a write stores if the disk fills up within it.
@@ -72,6 +91,7 @@ impl Kernel {
                 call.replace_argument(1, address);
                 call.replace_argument(2, buffers.len() as u64);
             }
+            (SYS_sendfile, _) => call.replace_argument(3, length),
             (SYS_copy_file_range, _) => call.replace_argument(4, length),
             _ => call.replace_argument(2, length),
         }

@@ -4,6 +4,7 @@
 //! refused with the error of a system that lacks it, so that programs fall back.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+mod errors;
 mod extents;
 mod mappings;
 mod paths;
@@ -23,7 +24,8 @@ use super::thread::{Action, Event, Syscall, Wait};
 use crate::Rules;
 use crate::disk::{Identity, Recorder, Scope, path_of};
 use crate::time::{MICROSECOND, Time};
-pub(super) use extents::extent;
+pub(super) use errors::errno_of;
+pub(super) use extents::{extent, length_of_copy};
 pub(super) use mappings::synced_mapping;
 pub(super) use writes::{position, written_file};
 
@@ -66,7 +68,8 @@ impl Kernel {
         let Some(disk) = self.devices.disk.clone() else { return Ok(None) };
         let recorder = &mut *disk.recorder();
         if let Some(result) = recorder.end_sync(call.tracee.0.as_raw(), call.deadline.is_some()) {
-            return Ok(Some(Action::Return(result)));
+            let error = self.take_earlier_error(call, recorder);
+            return error.map_or(Ok(Some(Action::Return(result))), |error| Err(errno_of(error)));
         }
         let descriptors = &self.processes[&call.process].descriptors;
         match kind {

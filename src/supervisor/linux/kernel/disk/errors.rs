@@ -1,0 +1,88 @@
+//! Failed syncs. Linux reports an error of writeback once to each description that has the file
+//! open, and to a later one only if no other has seen it. `syncfs` has a record of its own.
+//!
+//! A description that has yet to report an error is marked by its signal for I/O (`F_SETSIG`). So
+//! the mark follows `dup` and `fork`, and ends with the description, which no copy holds open.
+
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use nix::libc::{SYS_msync, SYS_sync, SYS_syncfs};
+use rand_chacha::rand_core::Rng;
+
+use super::written_file;
+use crate::disk::{Identity, Recorder};
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::descriptors::File;
+use crate::linux::kernel::thread::Syscall;
+use crate::linux::sys::{io_signal, set_io_signal};
+use crate::linux::tracee::Tracee;
+use crate::point::DiskError;
+
+pub(in crate::linux::kernel) fn errno_of(error: DiskError) -> Errno {
+    if error == DiskError::Eio { Errno::EIO } else { Errno::ENOSPC }
+}
+
+/// The signal that marks `error`. No program uses these two, which the C library reserves.
+fn mark_of(error: DiskError) -> i32 {
+    if error == DiskError::Eio { 32 } else { 33 }
+}
+
+fn take_mark(file: &File) -> Option<DiskError> {
+    let signal = io_signal(&file.fd).ok()?;
+    let error =
+        [DiskError::Eio, DiskError::Enospc].into_iter().find(|it| mark_of(*it) == signal)?;
+    set_io_signal(&file.fd, 0).ok().and(Some(error))
+}
+
+impl Kernel {
+    /// Ends the sync of `call` with `error`, and leaves that error for the other syncs that see it.
+    pub(in crate::linux::kernel) fn fail_sync(&mut self, call: &Syscall, error: DiskError) {
+        let Some(disk) = self.devices.disk.clone() else { return };
+        let recorder = &mut *disk.recorder();
+        let files = recorder.fail_sync(call.tracee.0.as_raw(), self.scheduler.random.next_u64());
+        if !recorder.follows_linux() {
+            return;
+        }
+        if !files.is_empty() {
+            let unseen = recorder.unseen_errors.get_or_insert_default();
+            unseen.of_file_system = Some(error);
+            // The description of a mapping is not known, and must not get its error twice.
+            if call.number() != SYS_msync {
+                unseen.of_files.extend(files.iter().map(|file| (*file, error)));
+                for file in self.descriptions_of(&files).filter(|it| io_signal(&it.fd) == Ok(0)) {
+                    let _ = set_io_signal(&file.fd, mark_of(error));
+                }
+            }
+        }
+        self.take_earlier_error(call, recorder);
+    }
+
+    /// The descriptions by which any process has one of `files` open.
+    fn descriptions_of(&self, files: &[Identity]) -> impl Iterator<Item = Rc<File>> {
+        self.processes.values().flat_map(move |process| {
+            let entries = Tracee(process.real).proc_path("fd").read_dir();
+            entries.into_iter().flatten().flatten().filter_map(move |entry| {
+                entry.path().metadata().ok().filter(|it| files.contains(&Identity::of(it)))?;
+                process.descriptors.get(entry.file_name().to_str()?.parse().ok()?).ok()
+            })
+        })
+    }
+
+    /// Takes the error of an earlier sync that the sync of `call` has to report, if there is one.
+    pub(super) fn take_earlier_error(
+        &self,
+        call: &Syscall,
+        recorder: &mut Recorder,
+    ) -> Option<DiskError> {
+        let unseen = recorder.unseen_errors.as_mut()?;
+        match call.number() {
+            SYS_sync | SYS_msync => None,
+            SYS_syncfs => unseen.of_file_system.take(),
+            _ => {
+                let file = written_file(call, &self.processes[&call.process].descriptors)?;
+                unseen.of_files.remove(&file.identity()).or(take_mark(&file))
+            }
+        }
+    }
+}
