@@ -137,6 +137,21 @@ impl Controls<'_> {
         Ok(None)
     }
 
+    /// Whether a promise follows the last point only because the C library has buffered it.
+    fn is_flushed_at_exit(&self) -> Result<bool, String> {
+        let States { workload, recording, .. } = self.states;
+        let late = |run: &Recording| run.promises.after_last_point(run.calls.len());
+        if late(recording) == 0 {
+            return Ok(false);
+        }
+        let program = (Program::LineBuffered, Fault::Crash);
+        let flushed = supervised(|tracer| workload.run(tracer, program, &mut |_| GO_ON))?;
+        // A program may behave otherwise at a terminal.
+        let is_same =
+            flushed.calls == recording.calls && flushed.promises.lines == recording.promises.lines;
+        Ok(is_same && late(&flushed) < late(recording))
+    }
+
     /// The verdict of a whole search that has found nothing, and the caveats of a pass.
     pub fn verdict(
         &self,
@@ -158,7 +173,9 @@ impl Controls<'_> {
         let Recording { calls, promises, leaves_process, mapped, .. } = self.states.recording;
         // A closure's promises are never buffered.
         let printed = (!self.checks.test.has_closures).then_some(promises);
-        caveats.extend(printed.and_then(|promises| promises.caveat()));
+        let is_buffered = printed.is_some() && self.is_flushed_at_exit()?;
+        let buffered = "a promise waits in a buffer until after the last point: flush each line, \
+                        or start the command with `stdbuf -oL`";
         caveats.extend(mapped.first().map(|name| {
             format!("no crash is tried between two stores to a shared mapping, as of {name}")
         }));
@@ -167,6 +184,7 @@ impl Controls<'_> {
         let is_sample = self.states.moments.len() <= calls.len();
         let missing = [
             printed.and_then(|promises| promises.missing_evidence(calls.len())),
+            is_buffered.then_some(buffered),
             leaves_process.then_some("the command leaves a process behind: wait for it, or end it"),
             search.has_overflowed.then_some(overflow),
             is_sample.then_some("only a sample of the points is tried"),

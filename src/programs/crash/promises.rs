@@ -13,23 +13,6 @@ use crate::harness::points::without_numbers;
 /// buffer has 4,096 bytes, and the next line may not have fitted.
 const FULL_BUFFER: usize = 3_500;
 
-/// Several promises that the command has printed with one write.
-struct Batch {
-    lines: usize,
-    fills_buffer: bool,
-    /// The number of promises up to the end of the batch.
-    end: usize,
-    /// The number of commits that the command seems to have made since its last promise.
-    commits: usize,
-}
-
-impl Batch {
-    /// Whether most lines may have had a commit of their own.
-    fn is_late(&self) -> bool {
-        2 * self.commits > self.lines
-    }
-}
-
 /// How often `calls` repeat one sync, or one other call if they have no sync.
 fn commits_in(calls: &[Call]) -> usize {
     let has_sync = calls.iter().any(|call| call.point.kind == CallKind::Sync);
@@ -45,9 +28,11 @@ fn commits_in(calls: &[Call]) -> usize {
 #[derive(Default)]
 pub struct Promises {
     pub lines: Vec<String>,
-    /// The numbers of the calls before the first promise and before the latest one.
-    calls_before: Option<(usize, usize)>,
-    batches: Vec<Batch>,
+    /// The number of calls before each promise.
+    calls_before: Vec<usize>,
+    /// Whether one write has had several promises, and has filled a buffer or followed several
+    /// commits.
+    has_late_batch: bool,
     /// Whether a promise was begun before a point, and ended after it.
     is_split: bool,
 }
@@ -59,43 +44,35 @@ impl Promises {
         if output.stdout.is_empty() {
             return;
         }
-        let (first, latest) = self.calls_before.unwrap_or((calls.len(), 0));
-        self.calls_before = Some((first, calls.len()));
+        let latest = self.calls_before.last().copied().unwrap_or(0);
         let bytes: usize = output.stdout.iter().map(|line| line.len() + 1).sum();
-        self.batches.extend(output.lines_at_once.map(|lines| Batch {
-            lines,
-            fills_buffer: bytes >= FULL_BUFFER,
-            end: self.lines.len() + output.stdout.len(),
-            commits: commits_in(&calls[latest..]),
-        }));
+        self.has_late_batch |= output.lines_at_once.is_some()
+            && (bytes >= FULL_BUFFER || commits_in(&calls[latest..]) > 1);
+        self.calls_before.extend(output.stdout.iter().map(|_| calls.len()));
         self.lines.extend_from_slice(&output.stdout);
+    }
+
+    /// The number of promises that follow all `calls` of their run.
+    pub fn after_last_point(&self, calls: usize) -> usize {
+        self.calls_before.iter().rev().take_while(|before| **before == calls).count()
     }
 
     /// Why some promises of a command with so many `calls` are not tested, if that is so.
     pub fn missing_evidence(&self, calls: usize) -> Option<&'static str> {
-        // A command that promises several things at each commit has batches before its last one.
-        let is_flushed_at_exit =
-            matches!(&self.batches[..], [only] if only.is_late() && only.end == self.lines.len());
-        if self.lines.len() > 1 && self.calls_before == Some((calls, calls)) {
+        if self.lines.len() > 1 && self.after_last_point(calls) == self.lines.len() {
             Some(
-                "all promises follow the last point, as if they were buffered: flush each line, or \
-                 print only one",
+                "all promises follow the last point, as if they were buffered: flush each line, \
+                 and let the command store something between two promises",
             )
         } else if self.is_split {
             Some("a promise is not ended at a point: print and flush each one as a whole line")
-        } else if is_flushed_at_exit
-            || self.batches.iter().any(|it| it.is_late() && it.fills_buffer)
-        {
-            Some("some promises come late and at once, as if they were buffered: flush each line")
+        } else if self.has_late_batch {
+            Some(
+                "some promises come late and at once, as if they were buffered: print and flush \
+                 each line by itself",
+            )
         } else {
             None
         }
-    }
-
-    /// The clause that weakens a pass, if some promises may have been buffered.
-    pub fn caveat(&self) -> Option<String> {
-        let doubtful = self.batches.iter().filter(|batch| batch.commits > 1 || batch.fills_buffer);
-        let lines = doubtful.map(|batch| batch.lines).max()?;
-        Some(format!("{lines} promises come at once, and may have been buffered"))
     }
 }

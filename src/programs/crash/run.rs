@@ -49,6 +49,8 @@ pub struct Moment<'a> {
 pub enum Program<'a> {
     /// The command, in what the setup has left, and perhaps with a disk error.
     Command(Option<Injection>),
+    /// The command, whose C library flushes each line of its standard output.
+    LineBuffered,
     /// The check, in a copy of the machine's folder `state`.
     Recovery { state: &'a Path, promises: &'a [String] },
 }
@@ -142,6 +144,7 @@ impl Workload<'_> {
     ) -> Result<Recording, String> {
         let (role, start, given, injection) = match program {
             Program::Command(injection) => (Role::Command, self.prepared, None, injection),
+            Program::LineBuffered => (Role::Command, self.prepared, None, None),
             Program::Recovery { state, promises } => (Role::Recovery, state, Some(promises), None),
         };
         let root = self.new_root();
@@ -151,7 +154,10 @@ impl Workload<'_> {
         let mut devices = Devices { disk: Some(disk.clone()), ..Devices::default() };
         devices.observer = Some(log.clone());
         devices.outside = Some(outside.clone());
-        let machine = Machine::new((self.test, self.supervisor_failure), tracer, &root)?;
+        let mut machine = Machine::new((self.test, self.supervisor_failure), tracer, &root)?;
+        if let Program::LineBuffered = program {
+            machine.namespace = machine.namespace.with_line_buffering();
+        }
         let namespace = &machine.namespace;
         let (mut printed, mut excess, mut waits) = (Promises::default(), None, 0);
         let (mut is_stopped, mut leaves_process) = (false, false);

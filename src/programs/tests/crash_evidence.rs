@@ -15,6 +15,7 @@ pub fn all() -> Vec<Trial> {
         promises_that_are_partly_buffered_are_noticed,
         a_file_that_crosses_the_border_of_the_folder_is_incomplete,
         a_check_that_depends_on_a_name_outside_the_folder_is_incomplete,
+        a_single_promise_in_the_buffer_of_glibc_is_noticed,
     ]
 }
 
@@ -73,7 +74,7 @@ fn promises_that_are_partly_buffered_are_noticed() {
     for (script, status, text) in [
         (r#"sh add 1 "%s%.0s\n"; sh add "2 3 4" "%s%.0s\n" | sort"#, 3, "come late and at once"),
         (r#"for n in 1 2; do sh add "1 2" "%-2047s%.0s\n" | sort; done"#, 3, "late and at once"),
-        (r#"for n in 1 2; do sh add "1 2" "%s%.0s\n" | sort; done"#, 0, "but 2 promises come at"),
+        (r#"for n in 1 2; do sh add "1 2" "%s%.0s\n" | sort; done"#, 3, "each line by itself"),
         (r#"sh add "2 3 4" "%s%.0s\n" | sort; : > clean"#, 3, "come late and at once"),
         (r#"sh add 1 "%s%.0s\n"; sync log; sh add 2 "%s\n%s\n""#, 0, "at 4 points (only"),
         (r#": > log; sh add 1 "%s%.0s\n"; sh add "2 3" "%s\n%s\n""#, 0, "at 4 points (only"),
@@ -119,5 +120,18 @@ fn a_check_that_depends_on_a_name_outside_the_folder_is_incomplete() {
         let options = format!("--no-power-loss {options} --check '{start}; {check} && sh check'");
         let command = format!("sh -c '{start}; {change}; sh save unsynced'");
         folder().expect(&crash(&options, &command), 3, "which the command changes outside");
+    }
+}
+
+fn a_single_promise_in_the_buffer_of_glibc_is_noticed() {
+    let folder = folder();
+    folder.write("work/input", "new\n");
+    let options = "--no-power-loss --check '! read -r promise || grep -q new db'";
+    for (script, status, text) in [
+        ("-e p -e 'w db'", 3, "a promise waits in a buffer"),
+        ("-u -e p -e 'w db'", 1, "after a crash"),
+        ("-u -e 'w db' -e p", 0, "no failure"),
+    ] {
+        folder.expect(&crash(options, &format!("sed -n {script} input")), status, text);
     }
 }

@@ -159,6 +159,8 @@ pub struct Namespace {
     pub(crate) ipc: Rc<RefCell<Ipc>>,
     pub(crate) private: Option<Rc<PrivateFiles>>,
     pub(crate) report_file: Option<Rc<ReportFile>>,
+    /// Whether the standard output has the status of a terminal.
+    pub(crate) has_terminal: bool,
 }
 
 impl Namespace {
@@ -173,6 +175,7 @@ impl Namespace {
             ipc,
             private,
             report_file,
+            has_terminal: false,
         }
     }
 
@@ -217,6 +220,14 @@ impl Namespace {
         let file = ReportFile { path, identity, has_been_opened, seems_buffered };
         self.report_file = Some(Rc::new(file));
         Ok(self)
+    }
+
+    /// Gives the standard output the status of a terminal, so that glibc flushes each line. This
+    /// needs private files.
+    #[must_use]
+    pub fn with_line_buffering(mut self) -> Self {
+        self.has_terminal = true;
+        self
     }
 
     /// Whether a program has opened the [report file](Self::with_report_file).

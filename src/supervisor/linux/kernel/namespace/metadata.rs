@@ -98,11 +98,13 @@ impl Kernel {
         }
     }
 
-    /// Whether `call` asks about a descriptor of `file`, and that is the namespace's report file.
-    fn is_fstat_of_report_file(&self, call: &Syscall, file: Identity) -> bool {
+    /// Whether `call` asks about a descriptor of `file`, and that is to look like a terminal.
+    fn is_fstat_of_terminal(&self, call: &Syscall, file: Identity) -> bool {
         let is_fstat = call.number() == SYS_fstat
             || call.number() == SYS_newfstatat && call.arguments()[3] as i32 & AT_EMPTY_PATH != 0;
-        is_fstat && self.namespace().report_file.as_ref().is_some_and(|it| it.identity == file)
+        let namespace = self.namespace();
+        let is_report = namespace.report_file.as_ref().is_some_and(|it| it.identity == file);
+        is_fstat && (is_report || namespace.has_terminal && file == self.streams.pipes()[1])
     }
 
     /// Handles `stat`, `lstat`, `fstat` and `newfstatat`.
@@ -124,7 +126,7 @@ impl Kernel {
             ctime: timespec(status.times.changed),
             ..real
         };
-        if self.is_fstat_of_report_file(call, file) {
+        if self.is_fstat_of_terminal(call, file) {
             shown.mode = (real.mode & !S_IFMT) | S_IFCHR;
             shown.rdev = TERMINAL;
         }
