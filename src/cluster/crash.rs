@@ -203,7 +203,7 @@ impl CrashTest {
         Ok((test, package.failures().join(format!("crash-{digest:08x}"))))
     }
 
-    fn run(&self, mut test: Test, out: &Path) -> Result<crash::Report, String> {
+    fn run(&self, test: &mut Test, out: &Path) -> Result<crash::Report, String> {
         let name = Some(test.name.clone());
         let again = TestCommand { package: Package::current(), test: name, is_exact: true };
         let options = Options {
@@ -215,8 +215,8 @@ impl CrashTest {
             recheck: &|state| format!("{RECHECK_VARIABLE}={} {again}", quoted_path(state)),
         };
         test.run(&options).map_err(|reason| {
-            // Backtraces would slow a search down, so only a test that can't begin gets them.
-            let Some(value) = env::var(BACKTRACE_VARIABLE).ok().filter(|it| it != "0") else {
+            // Backtraces would slow a search down, so a test that can't begin is repeated.
+            let Some(value) = requested_backtrace() else {
                 return reason;
             };
             test.environment.insert(BACKTRACE_VARIABLE.to_owned(), value);
@@ -235,20 +235,21 @@ impl CrashTest {
             None => {}
         }
         let case = Case::begin(format!("crash test {}", position + 1));
-        let (test, out) = match self.definition(position) {
+        let (mut test, out) = match self.definition(position) {
             Ok(definition) => definition,
             Err(reason) => case.refuse(&reason),
         };
         if let Some(state) = requested_state(&out) {
             return recheck(test, &state, case);
         }
-        let report = match self.run(test, &out) {
+        let report = match self.run(&mut test, &out) {
             Ok(report) => report,
             Err(reason) => case.refuse(&reason),
         };
         let text = failure::text(&report.heading(), &report.notes(), &report.listing());
         if !is_expected(&report) {
-            case.fail(&format!("{expectation}{text}"));
+            let backtrace = first_backtrace(test, &report).unwrap_or_default();
+            case.fail(&format!("{expectation}{text}{backtrace}"));
         }
         case.end(None);
         // libtest hides the output of a test that passes.
@@ -257,6 +258,17 @@ impl CrashTest {
             false => warn(&text),
         }
     }
+}
+
+/// The value of `RUST_BACKTRACE`, if that asks for backtraces.
+fn requested_backtrace() -> Option<String> {
+    env::var(BACKTRACE_VARIABLE).ok().filter(|value| value != "0")
+}
+
+/// The paragraph with all that the check prints in the first failure, if backtraces are requested.
+fn first_backtrace(test: Test, report: &crash::Report) -> Option<String> {
+    let state = requested_backtrace().and(report.failures.first()?.folder.as_ref())?;
+    Some(format!("\n\nFailure 1, with backtraces:\n{}", test.recheck(state).ok()?.lines.join("\n")))
 }
 
 /// The saved state that `SEEDBED_RECHECK` names, if it is of the test whose failures go to `out`.

@@ -9,7 +9,7 @@ use crate::service::{PORT, ask, count, serve, short};
 
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
 #[test]
-#[should_panic = "after a crash, the check exits with status 1"]
+#[should_panic = "after a crash, the check panics"]
 fn a_config_survives_a_crash() {
     CrashTest::new(
         |promises| fs::write("config", "new").map(|()| promises.make("saved")),

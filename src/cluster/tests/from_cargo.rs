@@ -315,10 +315,12 @@ fn a_saved_state_of_a_crash_test_is_checked_again_with_a_backtrace() {
         command.args(["crashes::a_config_survives_a_crash", "--exact", "--nocapture"]);
         package.run(command, variables).1
     };
-    let message = run(&[]);
+    let verbose = run(&[("RUST_BACKTRACE", "1")]);
+    assert!(verbose.contains("it is ``\nstack backtrace"), "{verbose}");
+    let message = run(&[("RUST_BACKTRACE", "0")]);
     let variable = after(&message, "recheck:").split(' ').next().unwrap().split_once('=').unwrap();
     let again = run(&[variable]);
-    for text in ["it is ``\nstack backtrace", "failure-1: the check exits with status 1"] {
+    for text in ["it is ``\nstack backtrace", "failure-1: the check panics"] {
         assert!(again.contains(text) && !message.contains(text), "{text}: {again}");
     }
 }

@@ -81,7 +81,11 @@ impl Controls<'_> {
         let States { workload, recording, .. } = self.states;
         let ending = self.check_in_copy(self.end, &BTreeSet::new())?;
         if !ending.is_success() {
-            let advice = advice_on_tmp(&recording.calls, "\n");
+            let mut advice = advice_on_tmp(&recording.calls, "\n");
+            if recording.uses_shared_memory {
+                advice += "\nThe command leaves files in /dev/shm, which is empty for the check. \
+                           Keep the store in the folder";
+            }
             return Err(format!("without any fault, the check {}{advice}", ending.explanation()));
         } else if workload.test.recoveries == 0 {
             return Ok(());
@@ -181,11 +185,14 @@ impl Controls<'_> {
         }));
         let overflow = "a power loss can undo at most 4,096 operations, 64 MiB or 256 files, and \
                         the command leaves more unsynced: let it do less";
+        let orphan = "after a disk error, the command succeeds and leaves a process behind: wait \
+                      for it, or end it";
         let is_sample = self.states.moments.len() <= calls.len();
         let missing = [
             printed.and_then(|promises| promises.missing_evidence(calls.len())),
             is_buffered.then_some(buffered),
             leaves_process.then_some("the command leaves a process behind: wait for it, or end it"),
+            search.leaves_process.then_some(orphan),
             search.has_overflowed.then_some(overflow),
             is_sample.then_some("only a sample of the points is tried"),
         ];

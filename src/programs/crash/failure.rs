@@ -123,6 +123,9 @@ impl Outage {
                 format!("a crash during call {}", self.point - 1)
             }
             (Some(call), _) => format!("{kind} before {call}"),
+            (None, ends) if self.fault == Fault::Crash && !errors.is_empty() => {
+                format!("only the disk error, and then the {program} {ends}")
+            }
             (None, ends) if self.fault == Fault::Crash => format!("none: the {program} {ends}"),
             (None, ends) => format!("{kind} after the {program} {ends}"),
         };
@@ -208,11 +211,17 @@ impl Failure {
         ]
     }
 
-    /// All parts of the failure's description. No list has more than `most` lines.
+    /// All parts of the failure's description. A list has at most `most` entries.
     pub fn parts(&self, most: usize) -> Vec<Part> {
         let mut parts = Vec::new();
         for (label, program, outage) in self.outages() {
-            parts.push((label, outage.last_calls(most).iter().map(Call::to_string).collect()));
+            let calls = outage.last_calls(most);
+            let omitted = outage.point - 1 - calls.len();
+            let count = (omitted > 0).then(|| format!("... {}", counted(omitted, "earlier call")));
+            parts.push((
+                label,
+                count.into_iter().chain(calls.iter().map(Call::to_string)).collect(),
+            ));
             parts.extend(outage.parts(program, most));
         }
         parts.into_iter().chain(self.results(most)).collect()

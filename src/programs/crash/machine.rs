@@ -36,7 +36,9 @@ pub enum Role {
 }
 
 impl Role {
-    /// The nanoseconds by which the wall clock is later than that of the command.
+    /// The nanoseconds by which the wall clock is later than that of the command. No run may see
+    /// the clock go back, so each starts after the patience of the one before. A fixed start lets
+    /// checks be cloned and skipped, and makes a saved state enough to repeat one.
     fn clock_offset(self) -> i64 {
         let minutes = match self {
             Role::Setup => -120,
@@ -189,18 +191,22 @@ impl<'a> Machine<'a> {
             Err(error) => return Ending::of_start(error, role.patience()).map_err(cannot_start),
         };
         process.set_clock_offset(role.clock_offset());
-        run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
+        let mut has_panicked = false;
+        let mut ending = run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
             if self.test.has_closures {
-                output.stdout = output.stdout.iter().filter_map(|line| promise_in(line)).collect();
+                for line in std::mem::take(&mut output.stdout) {
+                    match serde_json::from_str(&line) {
+                        Ok(Report::Promise(text)) => output.stdout.push(text),
+                        Ok(Report::Panic(_)) => has_panicked = true,
+                        _ => {}
+                    }
+                }
             }
             observe(output)
-        })
+        })?;
+        ending.has_panicked = has_panicked;
+        Ok(ending)
     }
-}
-
-/// The promise that a closure makes with a `line` of its standard output, if it makes one.
-fn promise_in(line: &str) -> Option<String> {
-    if let Ok(Report::Promise(text)) = serde_json::from_str(line) { Some(text) } else { None }
 }
 
 /// Calls `work` on a thread that can supervise programs.

@@ -1,5 +1,6 @@
 //! The result of a crash test, as text and as JSON.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use seedbed_supervisor::disk::Uncovered;
@@ -33,6 +34,9 @@ pub struct Coverage {
     pub disk_errors: usize,
     /// The number of runs with a disk error, and of crashed recoveries, that have met a limit.
     pub limited_runs: usize,
+    /// The number of those runs for each clause that names a limit.
+    #[serde(skip)]
+    limits: BTreeMap<String, usize>,
     /// The number of states in which the recovery was crashed.
     pub recoveries: usize,
     /// The number of states from which those were chosen.
@@ -43,16 +47,22 @@ pub struct Coverage {
 }
 
 impl Coverage {
+    /// Counts a run of `subject` that has met a `limit`, if it has.
+    pub(super) fn add_limit(&mut self, subject: &str, limit: Option<String>) {
+        if let Some(limit) = limit {
+            self.limited_runs += 1;
+            *self.limits.entry(format!("{subject} {limit}")).or_default() += 1;
+        }
+    }
+
     /// The clauses that say which faults of `test` have not happened.
     pub fn caveats(&self, test: &Test) -> impl Iterator<Item = String> {
-        let runs = counted(self.limited_runs, "run");
-        let limited = format!("a limit weakens {runs} with a disk error or in the recovery");
+        let limits = self
+            .limits
+            .iter()
+            .map(|(clause, runs)| format!("in {} {clause}", counted(*runs, "run")));
         let no_recovery = "no recovery is crashed, since the check changes no file where it passes";
-        let caveats = [
-            (self.limited_runs > 0).then_some(limited),
-            (test.recoveries > 0 && self.recoveries == 0).then(|| no_recovery.to_owned()),
-        ];
-        caveats.into_iter().flatten()
+        limits.chain((test.recoveries > 0 && self.recoveries == 0).then(|| no_recovery.to_owned()))
     }
 
     fn note(&self) -> Option<String> {

@@ -13,7 +13,7 @@ use seedbed_supervisor::point::CallKind;
 
 use super::calls::{self, Call, CallLog, Injection};
 use super::folder::Size;
-use super::machine::{FOLDER, Machine, Role, SupervisorFailure, TMP};
+use super::machine::{FOLDER, Machine, Role, SHM, SupervisorFailure, TMP};
 use super::promises::Promises;
 use super::{Fault, Test};
 use crate::harness::one_shot::{Ending, Flow};
@@ -62,6 +62,8 @@ pub struct Recording {
     pub promises: Promises,
     /// Whether a process is left behind at the exit.
     pub leaves_process: bool,
+    /// Whether a file is left in `/dev/shm`.
+    pub uses_shared_memory: bool,
     /// The files that were mapped for writing.
     pub mapped: Vec<String>,
     /// The writes that no fault can undo.
@@ -179,18 +181,19 @@ impl Workload<'_> {
             let ends = is_stopped || excess.is_some() || waits == WAITS_AFTER_ERROR;
             Ok(if ends { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
-        let (calls, excess) = (log.calls().clone(), excess.or_else(|| excess_of_size(&root)));
+        let (calls, mut excess) = (log.calls().clone(), excess.or_else(|| excess_of_size(&root)));
         if !is_stopped && excess.is_none() {
             let (promises, ending) = (given.unwrap_or(&printed.lines), Some(&ending));
             let _ = visit(Moment { calls: &calls, call: None, ending, promises, disk, namespace })?;
         }
+        if waits == WAITS_AFTER_ERROR {
+            excess.get_or_insert(format!("waits {WAITS_AFTER_ERROR} times in a row"));
+        }
+        let uses_shared_memory = root.join(SHM).read_dir().is_ok_and(|mut it| it.next().is_some());
         scratch::remove(&root);
+        let on_host = outside.written().into_iter().chain(removed_from_tmp(&calls));
         Ok(Recording {
-            changed_on_host: outside
-                .written()
-                .into_iter()
-                .chain(removed_from_tmp(&calls))
-                .collect(),
+            changed_on_host: on_host.collect(),
             uncovered: disk.uncovered().into_iter().filter(is_listed).collect(),
             has_overflowed: disk.has_overflowed(),
             mapped: disk.mapped_files(),
@@ -198,7 +201,8 @@ impl Workload<'_> {
             ending,
             calls,
             leaves_process,
-            excess: excess.or_else(|| (waits == WAITS_AFTER_ERROR).then(|| "keeps waiting".into())),
+            uses_shared_memory,
+            excess,
         })
     }
 }
@@ -213,10 +217,15 @@ impl Moment<'_> {
 }
 
 impl Recording {
-    /// Whether a limit has ended the run, or has kept a power loss from undoing its operations.
-    pub fn has_met_limit(&self) -> bool {
-        let is_stopped = self.ending.failure.as_ref().is_some_and(|it| it.is_supervisor_limit());
-        is_stopped || self.excess.is_some() || self.has_overflowed
+    /// What the run has done that keeps faults from testing all of it, as the rest of a sentence.
+    pub fn limit(&self) -> Option<String> {
+        let overflow = "leaves more than 4,096 operations, 64 MiB or 256 files unsynced";
+        self.excess.clone().or_else(|| match &self.ending.failure {
+            None => Some(self.ending.clause()),
+            Some(failure) if failure.is_supervisor_limit() => Some(self.ending.clause()),
+            _ if self.has_overflowed => Some(overflow.to_owned()),
+            _ => self.leaves_process.then(|| "leaves a process behind".to_owned()),
+        })
     }
 
     /// The indices of all moments, or of a sample if there are more than `most` points. A sample

@@ -37,6 +37,8 @@ pub struct Search {
     pub uncovered: BTreeSet<Uncovered>,
     /// The host's files that the runs with disk errors have changed.
     pub changed_on_host: BTreeSet<PathBuf>,
+    /// Whether a run with a disk error has succeeded, but has left a process that may yet promise.
+    pub leaves_process: bool,
     /// Whether a limit of the disk has kept a power loss from undoing some operation.
     pub has_overflowed: bool,
 }
@@ -57,7 +59,10 @@ impl Search {
             let Some(run) = self.run_series(collector, series, None)? else { return Ok(()) };
             let has_struck = run.calls.iter().any(|call| call.disk_error.is_some());
             self.coverage.disk_errors += usize::from(has_struck);
-            self.coverage.limited_runs += usize::from(!has_struck || run.has_met_limit());
+            let missed =
+                (!has_struck).then(|| "does not repeat the call that is to fail".to_owned());
+            self.coverage.add_limit("with a disk error the command", run.limit().or(missed));
+            self.leaves_process |= run.leaves_process && run.ending.is_success();
             self.changed_on_host.extend(run.changed_on_host);
             run.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
         }
@@ -74,7 +79,7 @@ impl Search {
                     run.uncovered.iter().filter(|way| matches!(way, Uncovered::CrossesBorder(_)));
                 crossings.for_each(|way| way.clone().add_to(&mut self.uncovered));
                 self.coverage.recoveries += 1;
-                self.coverage.limited_runs += usize::from(run.has_met_limit());
+                self.coverage.add_limit("of the recovery the check", run.limit());
                 self.coverage.recovery_points += run.calls.len();
                 self.coverage.tried_recovery_points += run.calls.len().min(RECOVERY_POINTS_MAX);
             }

@@ -37,6 +37,8 @@ pub struct Ending {
     pub log: String,
     /// What the supervisor had recently denied the command.
     pub denied: Vec<Denied>,
+    /// Whether the command is a closure that has reported a panic as its end.
+    pub has_panicked: bool,
     patience: Patience,
 }
 
@@ -48,7 +50,13 @@ impl Ending {
             return Err(error);
         }
         let failure = Some(Failure::Unsupervised(error.to_string()));
-        Ok(Ending { failure, log: String::new(), denied: Vec::new(), patience })
+        Ok(Ending {
+            failure,
+            log: String::new(),
+            denied: Vec::new(),
+            has_panicked: false,
+            patience,
+        })
     }
 
     /// The ending of a command that is known to succeed, and so has not run.
@@ -57,6 +65,7 @@ impl Ending {
             failure: Some(Failure::Exited(0)),
             log: String::new(),
             denied: Vec::new(),
+            has_panicked: false,
             patience,
         }
     }
@@ -67,6 +76,9 @@ impl Ending {
 
     /// What the command has done, as the rest of a sentence about it.
     pub fn clause(&self) -> String {
+        if self.has_panicked {
+            return "panics".to_owned();
+        }
         let Patience { seconds, steps } = self.patience;
         let hangs = || format!("hangs, or needs more than {seconds} simulated s or {steps} waits");
         self.failure.as_ref().map_or_else(hangs, Failure::to_string)
@@ -106,7 +118,13 @@ pub fn run_to_exit(
             Some(next) if goes_on && steps < patience.steps => now = now.max(next),
             _ => {
                 let denied = output.denials.into_iter().map(|denial| denial.what).collect();
-                return Ok(Ending { failure: output.failure, log, denied, patience });
+                return Ok(Ending {
+                    failure: output.failure,
+                    log,
+                    denied,
+                    has_panicked: false,
+                    patience,
+                });
             }
         }
     }

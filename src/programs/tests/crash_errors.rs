@@ -86,9 +86,15 @@ fn a_short_write_leaves_half_a_record() {
 fn a_command_may_abort_hang_or_flood_after_a_disk_error() {
     for (reaction, text) in [
         ("kill -ABRT $$", "4 disk errors"),
-        ("sleep infinity", "4 disk errors"),
-        ("tail -f ---disable-inotify -n 0 check", "but a limit weakens 4 runs"),
-        ("sh save right; for n in 1 2; do seq 60000; sleep 1; done", "but a limit weakens 4 runs"),
+        ("sleep infinity", "but in 4 runs with a disk error the command hangs"),
+        (
+            "tail -f ---disable-inotify -n 0 check",
+            "4 runs with a disk error the command waits 2000",
+        ),
+        (
+            "sh save right; for n in 1 2; do seq 60000; sleep 1; done",
+            "in 4 runs with a disk error the command prints more than 100000 promises",
+        ),
     ] {
         let command = format!("sh -c 'sh save right || {{ {reaction}; }}'");
         folder().expect(&crash("", &command), 0, text);

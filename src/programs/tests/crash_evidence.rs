@@ -16,6 +16,8 @@ pub fn all() -> Vec<Trial> {
         a_file_that_crosses_the_border_of_the_folder_is_incomplete,
         a_check_that_depends_on_a_name_outside_the_folder_is_incomplete,
         a_single_promise_in_the_buffer_of_glibc_is_noticed,
+        a_process_that_outlives_a_disk_error_is_named,
+        a_store_in_shared_memory_gets_a_remedy,
     ]
 }
 
@@ -134,4 +136,16 @@ fn a_single_promise_in_the_buffer_of_glibc_is_noticed() {
     ] {
         folder.expect(&crash(options, &format!("sed -n {script} input")), status, text);
     }
+}
+
+fn a_process_that_outlives_a_disk_error_is_named() {
+    for (exit, status) in [(0, 3), (1, 0)] {
+        let command = format!("sh -c 'sh save right || {{ (sleep 1; echo a) & exit {exit}; }}'");
+        folder().expect(&crash("", &command), status, "leaves a process behind");
+    }
+}
+
+fn a_store_in_shared_memory_gets_a_remedy() {
+    let test = crash("--check 'cat /dev/shm/db'", "sh -c 'echo a > /dev/shm/db; echo a'");
+    folder().expect(&test, 2, "/dev/shm, which is empty for the check");
 }

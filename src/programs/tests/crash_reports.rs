@@ -16,6 +16,8 @@ pub fn all() -> Vec<Trial> {
         a_search_can_stop_at_its_first_failure,
         an_interrupt_reports_the_failures_so_far,
         a_saved_state_keeps_its_absolute_links_wherever_it_is,
+        the_check_starts_two_hours_after_the_command,
+        a_listing_counts_omitted_calls_and_names_a_lone_disk_error,
     ]
 }
 
@@ -93,4 +95,16 @@ fn a_saved_state_keeps_its_absolute_links_wherever_it_is() {
         std::fs::rename(state.parent().unwrap(), folder.path("moved")).unwrap();
         folder.expect(&crash(&format!("{options} --recheck moved/failure-1"), ""), 1, "status 1");
     }
+}
+
+fn the_check_starts_two_hours_after_the_command() {
+    let options = "--no-power-loss --check '! read p || [ $(($(date +%s) - $(cat time))) = 7200 ]'";
+    folder().expect(&crash(options, "sh -c 'date +%s > time; echo a'"), 0, "no failure");
+}
+
+fn a_listing_counts_omitted_calls_and_names_a_lone_disk_error() {
+    let command = "sh -c 'for n in $(seq 9); do : > $n; done; echo a > db; echo a'";
+    let options = "--no-power-loss --disk-errors --check '! read p || test -s db'";
+    let printed = folder().expect(&crash(options, command), 1, "calls:    ... 3 earlier calls\n");
+    assert!(printed.contains("fault:    only the disk error, and then the command exits"));
 }
