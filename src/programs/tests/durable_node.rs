@@ -8,6 +8,9 @@ use serde_json::{Value, json};
 pub fn main(bug: &str) -> io::Result<()> {
     let saved = fs::read("set").ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
     let mut set: Vec<Value> = saved.unwrap_or_default();
+    if bug == "overflows" && !fs::exists("0")? {
+        (0..300).try_for_each(|name| fs::write(name.to_string(), ""))?;
+    }
     // After a crash, the file may be only in the page cache.
     let is_broken = match sync(".", bug != "no-folder-sync") {
         Err(_) if bug == "refuses-init" => true,

@@ -10,6 +10,7 @@ pub fn all() -> Vec<Trial> {
         a_node_that_syncs_survives_power_losses_and_crashes,
         a_missing_sync_is_found_shrunk_and_replayed,
         a_pass_names_what_no_power_loss_has_tested,
+        a_pass_names_an_overflow_of_the_disk,
     ]
 }
 
@@ -70,4 +71,11 @@ fn a_pass_names_what_no_power_loss_has_tested() {
     folder.expect(&echo, 0, "no power loss has found anything unsynced");
     let refusal = "`--nemesis power-loss` is not possible in real time";
     folder.expect(&test(&format!("{options} --real-time"), "none"), 2, refusal);
+}
+
+fn a_pass_names_an_overflow_of_the_disk() {
+    let options = "--nemesis power-loss --nemesis-interval 0.3 --rate 20 --seeds 0..2";
+    let note = "no power loss undoes the oldest unsynced writes beyond 4,096 operations";
+    let printed = Folder::new().expect(&test(options, "overflows"), 0, note);
+    assert!(printed.lines().next().unwrap().contains("power loss does not cover all writes"));
 }
