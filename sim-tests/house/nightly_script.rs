@@ -12,13 +12,14 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 7] = [
+const PROGRAMS: [(&str, &str); 8] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
     ("sudo", ""),
     (".ci/containers", ""),
     (".ci/wine", ""),
+    ("sim-tests/races/measure", ""),
     (SEEDBED, "cp -r computed/. \"$3\""),
 ];
 
