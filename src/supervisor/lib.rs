@@ -84,6 +84,8 @@ pub mod point;
 mod preemption;
 mod process;
 mod real;
+#[doc(hidden)]
+pub mod stack;
 mod time;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;

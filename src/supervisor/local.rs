@@ -14,10 +14,11 @@ pub use crate::devices::{Boot, Devices};
 pub use crate::namespace::{
     Mount, Namespace, abandon_ipc_objects, backdate_directory, times_in_directory,
 };
-pub use crate::output::{Denial, Denied};
+pub use crate::output::{Denial, Denied, LineCounts};
 pub use crate::outside::OutsideFiles;
 use crate::platform::{self, Supervisor, WatchdogHandle};
 pub use crate::preemption::{Sample, SyncPoint, crate_of};
+use crate::stack::{Stack, WaitingThread};
 use crate::{Launch, Output, Preemption, Site};
 
 /// Runs `work` on a new tracer thread, while the calling thread enforces the limits.
@@ -49,10 +50,27 @@ pub fn is_signal(name: &str) -> bool {
     platform::is_signal(name)
 }
 
+/// The threads of those `programs` that are running, each with the index of its program.
+pub fn waiting_threads(programs: &[Option<&LocalProcess>]) -> Vec<(usize, WaitingThread)> {
+    platform::waiting_threads(&Vec::from_iter(programs.iter().map(|it| it.map(|it| &it.0))))
+}
+
 /// A thread that can supervise programs.
 pub struct Tracer(platform::Tracer);
 
 impl Tracer {
+    /// Begins to record the stack of each preemption that a step of any program reports. This does
+    /// not change a run.
+    pub fn record_stacks(&self) {
+        self.0.record_stacks();
+    }
+
+    /// Ends the recording, and returns the stacks of the last 500 preemptions in their order. This
+    /// reads the programs' executables and libraries.
+    pub fn take_stacks(&self) -> Vec<Stack> {
+        self.0.take_stacks()
+    }
+
     /// Loads a program. It runs no instruction before the first step.
     pub fn spawn(&self, launch: &Launch) -> io::Result<LocalProcess> {
         self.spawn_with(launch, Devices::default())

@@ -54,6 +54,18 @@ pub struct Output {
     /// Whether any process but the program's first one is running.
     #[doc(hidden)]
     pub has_other_processes: bool,
+    /// For each preemption in `switches`, the output of this step that precedes it.
+    #[doc(hidden)]
+    pub lines_before_preemptions: Vec<LineCounts>,
+}
+
+/// The numbers of lines that a program has completed within a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LineCounts {
+    /// The lines of standard output.
+    pub stdout: usize,
+    /// The lines of standard error.
+    pub stderr: usize,
 }
 
 /// A request that Linux would have granted, and that the supervisor has denied.
@@ -208,6 +220,10 @@ pub(crate) struct Capture {
     /// The most of `lines` that one write has ended.
     lines_at_once: usize,
     stderr: Vec<u8>,
+    /// The number of line ends in `stderr`.
+    stderr_lines: usize,
+    /// The output that precedes each preemption.
+    marks: Vec<LineCounts>,
     /// The bytes that count towards `BYTES_MAX` since `reset_limits`.
     byte_count: usize,
     /// The lines that count towards `LINES_MAX` since `reset_limits`.
@@ -227,6 +243,7 @@ impl Capture {
         }
         if let Stream::Stderr = stream {
             self.stderr.extend(bytes);
+            self.stderr_lines += lines;
             return Ok(());
         }
         self.lines_at_once = self.lines_at_once.max(lines);
@@ -264,6 +281,37 @@ impl Capture {
         let (stdout, has_unfinished_line) =
             (std::mem::take(&mut self.lines), !self.partial_line.is_empty());
         let lines_at_once = Some(std::mem::take(&mut self.lines_at_once)).filter(|it| *it > 1);
-        Output { stdout, stderr, has_unfinished_line, lines_at_once, ..Output::default() }
+        self.stderr_lines = 0;
+        Output {
+            stdout,
+            stderr,
+            has_unfinished_line,
+            lines_at_once,
+            lines_before_preemptions: std::mem::take(&mut self.marks),
+            ..Output::default()
+        }
+    }
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+impl Capture {
+    fn line_counts(&self) -> LineCounts {
+        LineCounts { stdout: self.lines.len(), stderr: self.stderr_lines }
+    }
+
+    /// Notes that a preemption follows the output so far.
+    pub fn mark(&mut self) {
+        self.marks.push(self.line_counts());
+    }
+
+    pub fn mark_count(&self) -> usize {
+        self.marks.len()
+    }
+
+    /// Moves the marks from the index `first` on to the end of the output. What a thread writes
+    /// through the shim is collected only after the thread's preemption.
+    pub fn renew_marks(&mut self, first: usize) {
+        let counts = self.line_counts();
+        self.marks[first..].fill(counts);
     }
 }

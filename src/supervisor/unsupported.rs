@@ -8,6 +8,7 @@ use std::sync::mpsc::Receiver;
 use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
 use crate::preemption::SyncPoint;
+use crate::stack::{Stack, WaitingThread};
 use crate::{Launch, Output, Preemption, Site};
 
 /// A stand-in for the watchdog's handle, which checks no limit.
@@ -26,6 +27,12 @@ pub(crate) enum Tracer {}
 impl Tracer {
     pub fn new(_: WatchdogHandle) -> io::Result<Self> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the supervisor needs Linux on x86-64"))
+    }
+
+    pub fn record_stacks(&self) {}
+
+    pub fn take_stacks(&self) -> Vec<Stack> {
+        match *self {}
     }
 
     pub fn spawn_recorded(
@@ -128,6 +135,10 @@ pub(crate) struct Zygotes {
 /// Accepts every name of a signal, since none is ever sent.
 pub(crate) fn is_signal(_name: &str) -> bool {
     true
+}
+
+pub(crate) fn waiting_threads(_: &[Option<&Supervisor>]) -> Vec<(usize, WaitingThread)> {
+    Vec::new()
 }
 
 pub(crate) fn has_random_addresses() -> bool {

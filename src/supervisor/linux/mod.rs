@@ -30,6 +30,7 @@ mod shared;
 mod shim;
 mod sites;
 mod spin;
+mod stacks;
 mod symbols;
 mod sys;
 mod tracee;
@@ -50,6 +51,7 @@ use nix::sys::signal::Signal;
 
 use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
+use crate::stack::{Stack, WaitingThread};
 use crate::time::Time;
 use crate::{Failure, Launch, Output, Preemption};
 use affinity::Affinity;
@@ -57,6 +59,7 @@ pub(crate) use coverage::Coverage;
 pub(crate) use inputs::{Inputs, Passes};
 pub(crate) use kernel::page as syscall_page;
 use kernel::{Kernel, Step};
+use stacks::Snapshot;
 use tracer_error::{TracerResult, checked_start};
 use watchdog::Watchdog;
 pub(crate) use watchdog::WatchdogHandle;
@@ -70,6 +73,8 @@ pub(crate) struct Tracer {
     affinity: Rc<Affinity>,
     /// The busy loops of the current run, if its time slices may end in them.
     busy_loops: Rc<RefCell<Option<BusyLoops>>>,
+    /// The last preempted threads of all programs, while their stacks are recorded.
+    snapshots: Rc<RefCell<Option<Vec<Snapshot>>>>,
 }
 
 impl Tracer {
@@ -80,7 +85,20 @@ impl Tracer {
         // Each program takes a dozen descriptors or more, and the usual soft limit is 1,024.
         let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
         let _ = setrlimit(Resource::RLIMIT_NOFILE, hard, hard);
-        Ok(Self { watchdog_handle, affinity: Rc::new(Affinity::new()), busy_loops: Rc::default() })
+        Ok(Self {
+            watchdog_handle,
+            affinity: Rc::new(Affinity::new()),
+            busy_loops: Rc::default(),
+            snapshots: Rc::default(),
+        })
+    }
+
+    pub fn record_stacks(&self) {
+        self.snapshots.replace(Some(Vec::new()));
+    }
+
+    pub fn take_stacks(&self) -> Vec<Stack> {
+        stacks::of(&self.snapshots.take().unwrap_or_default())
     }
 
     pub fn spawn(&self, launch: &Launch, devices: Devices) -> io::Result<Supervisor> {
@@ -138,6 +156,12 @@ pub(crate) fn is_signal(name: &str) -> bool {
     name.parse::<Signal>().is_ok()
 }
 
+pub(crate) fn waiting_threads(programs: &[Option<&Supervisor>]) -> Vec<(usize, WaitingThread)> {
+    let programs = programs.iter().copied().enumerate();
+    let kernels = programs.filter_map(|(index, it)| Some((index, it?.kernel.as_ref().ok()?)));
+    Kernel::waiting_threads(&Vec::from_iter(kernels))
+}
+
 impl Supervisor {
     pub fn queue(&mut self, line: &str) {
         if let Ok(kernel) = &mut self.kernel {
@@ -192,11 +216,13 @@ impl Supervisor {
         let cpu = self.tracer.affinity.processor_of_step();
         let (now, clock_offset, cpu_max) =
             (Time::since_start(now), self.clock_offset, self.cpu_max);
+        kernel.snapshots = self.tracer.snapshots.take();
         self.tracer.watchdog_handle.begin_step(&self.watchdog, cpu_max);
         let busy_loops = &mut self.tracer.busy_loops.borrow_mut();
         let mut output =
             kernel.step(Step { now, clock_offset, cpu, cpu_max, busy_loops }, coverage);
         self.tracer.watchdog_handle.end_step();
+        self.tracer.snapshots.replace(kernel.snapshots.take());
         output.failure = self.watchdog.failure_of_step(&output);
         if let Some(failure) = &output.failure {
             busy_loops

@@ -39,6 +39,8 @@ mod sockets;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod spins;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod stacks;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod steps;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod suites;

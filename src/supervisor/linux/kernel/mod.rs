@@ -20,6 +20,7 @@ mod fast_calls;
 mod files;
 mod futex;
 mod guards;
+mod inspection;
 mod ipc;
 mod jitter;
 mod locks;
@@ -68,6 +69,7 @@ use super::coverage::Coverage;
 use super::inputs::Inputs;
 use super::shared::Shared;
 use super::shim::Shim;
+use super::stacks::Snapshot;
 use super::tracee::Tracee;
 use super::tracer_error::{TracerError, TracerResult};
 use super::watchdog::SharedState;
@@ -177,6 +179,8 @@ pub(super) struct Kernel {
     stopped: Option<(Id, Point)>,
     /// Whether the program ends by a power loss, at which Linux cleans nothing up.
     pub has_lost_power: bool,
+    /// The tracer's snapshots of preempted threads, during a step in which it records them.
+    pub snapshots: Option<Vec<Snapshot>>,
     failure: Option<Failure>,
     /// Whether any process of the program may have another root directory.
     has_called_chroot: bool,
@@ -319,6 +323,7 @@ impl Kernel {
             denials: Denials::default(),
             stopped: None,
             has_lost_power: false,
+            snapshots: None,
             failure: None,
             has_called_chroot: false,
             inputs: None,

@@ -110,6 +110,9 @@ impl Kernel {
 
     pub(super) fn note_switch(&mut self, switch: Switch) {
         if self.switches.len() < SWITCHES_MAX {
+            if let Switch::Preempted { thread, .. } = switch {
+                self.inspect_preempted(thread);
+            }
             self.switches.push(switch);
         }
     }

@@ -54,8 +54,10 @@ impl Kernel {
         // The watchdog's interruptions differ from run to run, so one fast-path budget spans them.
         let process = self.thread(id)?.process;
         self.allow_fast_calls(id);
+        let marks = self.streams.capture.mark_count();
         let call = self.run_through_stops(id);
         self.complete_fast_calls(id, process);
+        self.streams.capture.renew_marks(marks);
         call
     }
 
