@@ -95,6 +95,7 @@ pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
             Err(why) => format!("the run is not shrunk, because {why}"),
         });
     }
+    trace.add_stacks(&simulation.test, &simulation.commands);
     match trace.run.panic() {
         Some(_) => notes.extend(trace.run.obstacles(&simulation.test.cluster)),
         None => notes.extend(explanation(&simulation.test, &trace)),

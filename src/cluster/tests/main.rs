@@ -7,3 +7,4 @@ mod oracles;
 mod schedules;
 mod service;
 mod single;
+mod stacks;

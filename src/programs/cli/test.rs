@@ -48,6 +48,7 @@ pub fn run<T: Kind>(test: &T, options: &TestOptions) -> Result<u8, String> {
         output::print_heading(&report.campaign.summary.heading(), &report.verdict());
     }
     report.shrink(Budget { steps: max_steps, jobs, progress: &output::shrinking_progress(json) });
+    report.add_stacks();
     // A failure is worth printing even if it can't be saved.
     let saved = report.save(save, page);
     if json {
@@ -74,6 +75,7 @@ fn find_all_failures<'a, T: Kind>(
     let progress = &Progress::hidden();
     let budget = Budget { steps: options.max_steps, jobs: options.jobs, progress };
     Failures::of_seeds((test, programs), seeds, budget, &mut |report| {
+        report.add_stacks();
         let saved = report.save(save.take(), page.take());
         if !options.json {
             output::print_heading(&report.campaign.summary.heading(), &report.verdict());

@@ -192,6 +192,7 @@ fn shrink<T: Kind>(
     let shrinking = shrink::shrink(test, &programs, &mut trace, budget)
         .map_err(|why| format!("the run can't be shrunk, because {why}"))?;
     drop(progress);
+    trace.add_stacks(test, &programs);
     let files = Files::save(test, &programs, &trace, out, page)?;
     if options.json {
         output::print_json(&json!({ "shrinking": shrinking, "files": files.json() }));

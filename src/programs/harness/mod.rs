@@ -23,7 +23,7 @@
 //! | `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
 //! | `nemesis`, `transactions`, `strategies`, `preemptions`, `points`, `aim` | what a seed draws |
-//! | `verdict`, `outside`, `judges`, `test` | one run, and what it shows |
+//! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
 //! | `local_paths`, `store`, `shard` | files |
@@ -54,6 +54,7 @@ pub mod settings;
 pub mod shard;
 pub mod show;
 pub mod shrink;
+pub mod stacks;
 pub mod store;
 mod strategies;
 pub mod summary;

@@ -87,6 +87,7 @@ impl<T: Show> Replay<T> {
                 trace = found;
             }
         }
+        trace.add_stacks(test, programs);
         // A shrunk plan may have too few calls for a pass, but enough to show that its bug is gone.
         let is_fixed = old.property().is_some()
             && matches!(trace.verdict, Verdict::Vacuous { .. })

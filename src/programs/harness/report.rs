@@ -13,7 +13,7 @@ use super::shrink::{Budget, Shrinking, shrink};
 use super::summary::{Digests, Summary};
 use super::verdict::Verdict;
 
-/// The result of a test. After `of_seeds`, a caller may `shrink` it, and then `save` it.
+/// The result of a test. After `of_seeds`, a caller may `shrink`, `add_stacks` and `save`.
 pub struct Report<'a, T: Show> {
     test: &'a T,
     programs: &'a T::Programs,
@@ -90,6 +90,11 @@ impl<'a, T: Show> Report<'a, T> {
             }
             Err(why) => self.notes.push(format!("the run is not shrunk, because {why}")),
         }
+    }
+
+    /// Adds stacks to the failure, if there is one. Shrinking would drop them.
+    pub fn add_stacks(&mut self) {
+        self.campaign.shown.iter_mut().for_each(|it| it.add_stacks(self.test, self.programs));
     }
 
     /// Saves the shown trace at `path` and its page at `page`. Without either, only a test that has

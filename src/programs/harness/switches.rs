@@ -2,6 +2,7 @@
 
 use seedbed_supervisor::{Site, Switch};
 
+use super::stacks::Stack;
 use super::time;
 
 fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
@@ -17,8 +18,8 @@ fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
     }
 }
 
-/// A switch in words, such as `thread 2 resumes`.
-pub fn line(switch: &Switch) -> String {
+/// A switch in words, such as `thread 2 resumes`. The `stack` of a preemption names its thread.
+pub fn line(switch: &Switch, stack: Option<&Stack>) -> String {
     match switch {
         Switch::Preempted { thread, by, .. } if by.is_spurious_wake_up => {
             format!("thread {thread} has a spurious wake-up")
@@ -26,7 +27,8 @@ pub fn line(switch: &Switch) -> String {
         Switch::Preempted { thread, by, descriptor } => {
             let seconds = time::in_seconds(by.delay.into());
             let place = place(by.site.as_ref(), *descriptor);
-            format!("thread {thread} is preempted for {seconds} s {place}")
+            let thread = stack.map_or(format!("thread {thread}"), Stack::title);
+            format!("{thread} is preempted for {seconds} s {place}")
         }
         Switch::Resumed { thread } => format!("thread {thread} resumes"),
         Switch::Spins { thread } => format!("thread {thread} spins until memory changes"),
@@ -36,5 +38,5 @@ pub fn line(switch: &Switch) -> String {
 
 /// One line for each of `switches`.
 pub fn lines(switches: &[Switch]) -> Vec<String> {
-    switches.iter().map(line).collect()
+    switches.iter().map(|switch| line(switch, None)).collect()
 }

@@ -45,6 +45,10 @@ pub trait Test: Sized + Sync {
     /// under test.
     fn judge(&self, run: &Self::Run, stop: Option<Stop>) -> Result<Verdict, String>;
 
+    /// Adds the stacks of its preemptions and of its hang to a repeatable trace that has either.
+    /// That takes a further run, so other runs pay nothing for stacks.
+    fn add_stacks(&self, _: &Self::Programs, _: &mut Trace<Self>) {}
+
     /// The lines that show where two runs of one plan begin to differ, if they do.
     fn difference(&self, first: &Self::Run, second: &Self::Run) -> Option<Vec<String>>;
 }
@@ -102,6 +106,13 @@ impl<T: Test> Trace<T> {
     pub fn stored(from: String, verdict: Verdict, plan: T::Plan, run: T::Run) -> Trace<T> {
         let (inputs, work, outside_writes, is_too_large) = Default::default();
         Trace { from, verdict, plan, run, inputs, work, outside_writes, is_too_large }
+    }
+
+    /// Adds stacks to a violation that is about to be shown or saved.
+    pub fn add_stacks(&mut self, test: &T, programs: &T::Programs) {
+        if self.property().is_some() && self.is_repeatable(test) {
+            test.add_stacks(programs, self);
+        }
     }
 
     /// The name of the violated property.

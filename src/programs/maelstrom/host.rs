@@ -79,7 +79,7 @@ pub struct Host<'a> {
     test: &'a Test,
     program: &'a Program,
     /// The supervisor's thread; `None` in real time.
-    tracer: Option<&'a Tracer>,
+    pub tracer: Option<&'a Tracer>,
     /// The instructions that the nodes have executed; `None` except in the coverage run.
     coverage: Option<Coverage>,
     /// Whether the nodes get disks that can lose power.

@@ -178,6 +178,10 @@ impl test::Test for Test {
         verdict::of(&self.settings, run, stop)
     }
 
+    fn add_stacks(&self, program: &Program, trace: &mut Trace) {
+        trace.run.stacks = self.take_stacks(program, trace).unwrap_or_default();
+    }
+
     fn difference(&self, first: &Run, second: &Run) -> Option<Vec<String>> {
         show::listing::difference(first, second)
     }

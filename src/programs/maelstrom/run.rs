@@ -12,6 +12,7 @@ use crate::harness::aim::Hit;
 use crate::harness::nemesis::Fault;
 use crate::harness::points::RunPoints;
 use crate::harness::settings::{Names, Nemesis};
+use crate::harness::stacks::Stacks;
 use crate::harness::time::Time;
 use crate::harness::verdict::{Outcome, Violation};
 use crate::maelstrom::message::{Address, Message};
@@ -130,6 +131,9 @@ pub struct Run {
     /// The ways in which nodes have written that a power loss can't undo.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub uncovered: BTreeSet<Uncovered>,
+    /// The stacks of a failure that is shown. They don't count when runs are compared.
+    #[serde(default, skip_serializing_if = "Stacks::is_empty")]
+    pub stacks: Stacks,
     /// The kind of each fault that has hit a node or a message. A trace's file does not store them.
     #[serde(skip)]
     pub hits: Vec<Nemesis>,

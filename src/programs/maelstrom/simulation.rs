@@ -12,6 +12,7 @@ mod output;
 mod overlap;
 mod probes;
 mod self_sends;
+mod stacks;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -68,7 +68,7 @@ pub fn first(cluster: &Cluster, one: &Run, other: &Run) -> Option<Vec<String>> {
     if one == other {
         return None;
     }
-    let log = |LogLine { time, node, text }: &LogLine, _: Option<&LogLine>| {
+    let log = |LogLine { time, node, text, .. }: &LogLine, _: Option<&LogLine>| {
         format!("at {:.6} s, {} logs: {text}", in_seconds(*time), cluster.name_of(*node))
     };
     let packets = [one, other].map(|run| &run.traffic.packets[..]);

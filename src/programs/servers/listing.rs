@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use seedbed_supervisor::Switch;
 use seedbed_support::plural::counted;
 use seedbed_support::sorting::CompactSort;
 use serde_json::Value;
 
 use super::Trace;
 use super::cluster::Cluster;
-use super::run::{Call, Event, TimedEvent, Timestamp};
+use super::run::{Call, Event, Run, TimedEvent, Timestamp};
 use crate::harness::aim;
 use crate::harness::show::Selection;
+use crate::harness::stacks::Stack;
 use crate::harness::switches;
 use crate::harness::text::excerpt;
 use crate::harness::time::{self, Time};
@@ -67,6 +69,10 @@ pub fn call(cluster: &Cluster, call: &Call) -> String {
     format!("{client} (process {process}), {begin}{}: {operation}", end.unwrap_or_default())
 }
 
+fn switch_in(node: &str, switch: &Switch, stack: Option<&Stack>) -> String {
+    format!("in {node}, {}", excerpt(&switches::line(switch, stack), 300))
+}
+
 /// An event in words; `None` for the end of a fault that a restart reports, or of a clock skew.
 pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
     Some(match &timed.event {
@@ -90,9 +96,7 @@ pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
         }
         Event::Leader { node } => format!("{} is the leader", cluster.name_of(*node)),
         Event::FinalPhase => "the final calls begin".to_owned(),
-        Event::Switch { node, switch } => {
-            format!("in {}, {}", cluster.name_of(*node), excerpt(&switches::line(switch), 300))
-        }
+        Event::Switch { node, switch } => switch_in(cluster.name_of(*node), switch, None),
         Event::InputEnds { node } => format!("{} makes its last checks", cluster.name_of(*node)),
         Event::Panic { node, panic } => {
             format!("{} {}", cluster.name_of(*node), excerpt(&panic.to_string(), 300))
@@ -122,25 +126,65 @@ fn gaps(listed: &BTreeSet<usize>, count: usize) -> impl Iterator<Item = Range<us
     ranges.filter(|range| !range.is_empty())
 }
 
+/// An item of a listing: its time, its position, and one or more lines.
+type Item = (Time, u64, String);
+
+/// The items for the events of `run`. Only the last preemptions are among them, unless `is_full`.
+fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
+    let count = run.preemptions().count();
+    let hidden = if is_full { 0 } else { count.saturating_sub(PREEMPTIONS_MAX) };
+    let mut stacks = run.stacks.of_preemptions(count).enumerate();
+    let item = |timed: &TimedEvent| {
+        let text = match &timed.event {
+            Event::Switch { node, switch: switch @ Switch::Preempted { .. } } => match stacks
+                .next()?
+            {
+                (0, _) if hidden > 0 => format!("... {} not listed", counted(hidden, "preemption")),
+                (index, _) if index < hidden => return None,
+                (_, stack) => {
+                    let mut lines = vec![switch_in(cluster.name_of(*node), switch, stack)];
+                    lines.extend(stack.iter().flat_map(|stack| stack.lines(is_full)));
+                    lines.join("\n")
+                }
+            },
+            _ => event(cluster, timed)?,
+        };
+        Some((timed.timestamp.time, timed.timestamp.position, text))
+    };
+    run.events.iter().filter_map(item).collect()
+}
+
+/// The item for the threads of `node`, if `run` ends in a hang. The hanging node comes last.
+fn threads(cluster: &Cluster, run: &Run, node: usize, is_full: bool) -> Option<Item> {
+    let lines = run.stacks.threads_of(node, is_full);
+    let text = format!("the threads of {}:\n  {}", cluster.name_of(node), lines.join("\n  "));
+    let position = u64::MAX - u64::from(run.failed_node != Some(node));
+    (!lines.is_empty()).then_some((run.end, position, text))
+}
+
+/// The lines of `items`, in the order in which the items have happened.
+fn in_order(mut items: Vec<Item>) -> Vec<String> {
+    items.compact_sort_by_key(|(time, position, _)| (*time, *position));
+    let mut lines = Vec::new();
+    for (time, _, text) in items {
+        let mut time = time::shown(time);
+        lines.extend(text.lines().map(|line| format!("{:>11}  {line}", std::mem::take(&mut time))));
+    }
+    lines
+}
+
 /// Lists the events and calls of a run. A selected node is listed with its log, and a full
 /// selection has the logs of all nodes.
 pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<String> {
     let (run, &Selection { full, node, .. }) = (&trace.run, selection);
     let is_selected = |other: usize| node.is_none_or(|node| node == other);
-    let mut lines: Vec<(Time, u64, String)> = Vec::new();
+    let mut lines = events(cluster, run, full);
     let mut restarts = BTreeMap::new();
-    let mut hidden =
-        if full { 0 } else { run.preemptions().count().saturating_sub(PREEMPTIONS_MAX) };
     for timed in &run.events {
-        if matches!(timed.event, Event::Switch { .. }) && hidden > 0 {
-            hidden -= 1;
-            continue;
-        }
         let Timestamp { time, position } = timed.timestamp;
         if let Event::Restart { node } = timed.event {
             restarts.insert((node, time), position);
         }
-        lines.extend(event(cluster, timed).map(|text| (time, position, text)));
     }
     let calls = if full { (0..run.calls.len()).collect() } else { listed_calls(trace) };
     for (index, call) in calls.iter().map(|index| (index, &run.calls[*index])) {
@@ -170,14 +214,14 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     };
     for line in logs {
         let text = format!("  {} | {}", cluster.name_of(line.node), excerpt(&line.text, 300));
-        // A log line has no position. It comes first at its time, unless its node restarts then.
-        let position = restarts.get(&(line.node, line.time)).copied().unwrap_or(0);
+        // A line without a position comes first at its time, unless its node restarts then.
+        let position = line.after.or(restarts.get(&(line.node, line.time)).copied()).unwrap_or(0);
         lines.push((line.time, position, text));
     }
-    lines.compact_sort_by_key(|(time, position, _)| (*time, *position));
-    let mut lines = Vec::from_iter(
-        lines.iter().map(|(at, _, text)| format!("{:>11}  {text}", time::shown(*at))),
-    );
+    let selected = (0..cluster.nodes.len()).filter(|node| is_selected(*node));
+    lines.extend(selected.filter_map(|node| threads(cluster, run, node, full)));
+    let mut lines = in_order(lines);
+    lines.extend(run.stacks.advice().map(|advice| format!("  {advice}")));
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");
         let how = if cluster.has_closures() { "a replay" } else { "`--full`" };

@@ -209,6 +209,10 @@ impl test::Test for Test {
         verdict::of(self, run, stop)
     }
 
+    fn add_stacks(&self, commands: &Commands, trace: &mut Trace) {
+        trace.run.stacks = simulation::take_stacks(self, commands, trace).unwrap_or_default();
+    }
+
     fn difference(&self, first: &Run, second: &Run) -> Option<Vec<String>> {
         difference::first(&self.cluster, first, second)
     }

@@ -64,7 +64,12 @@ fn marks(cluster: &Cluster, trace: &Trace, node: usize) -> Vec<LogLine> {
     let events = trace.run.events.iter().filter(|it| it.event.nodes().contains(&node));
     let mark = |timed: &TimedEvent| {
         let text = format!("=== {} ===", listing::event(cluster, timed)?);
-        Some(LogLine { time: timed.timestamp.time, node, text })
+        Some(LogLine {
+            time: timed.timestamp.time,
+            node,
+            text,
+            after: Some(timed.timestamp.position),
+        })
     };
     events.filter_map(mark).collect()
 }
@@ -78,7 +83,7 @@ fn log(cluster: &Cluster, trace: &Trace, node: usize, period: &Range<Time>) -> S
     }
     let marks = marks(cluster, trace, node);
     lines.splice(..0, &marks);
-    lines.compact_sort_by_key(|line| line.time);
+    lines.compact_sort_by_key(|line| (line.time, line.after.unwrap_or(u64::MAX)));
     let end = lines.len().min(lines.partition_point(|line| line.time <= period.end) + CONTEXT);
     let begin = lines.partition_point(|line| line.time < period.start).saturating_sub(CONTEXT);
     let begin = begin.clamp(end.saturating_sub(LINES_DURING), end);

@@ -14,6 +14,7 @@ use super::faults::Fault;
 use super::traffic::Traffic;
 use crate::harness::aim::Hit;
 use crate::harness::points::RunPoints;
+use crate::harness::stacks::Stacks;
 use crate::harness::time::Time;
 use crate::harness::verdict::Outcome;
 
@@ -117,11 +118,21 @@ pub struct TimedEvent {
 }
 
 /// A line of a node's log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 pub struct LogLine {
     pub time: Time,
     pub node: usize,
     pub text: String,
+    /// The position of the last timestamp before the line; `None` in older traces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<u64>,
+}
+
+/// A line equals that of an older trace, which lacks its position.
+impl PartialEq for LogLine {
+    fn eq(&self, other: &LogLine) -> bool {
+        (self.time, self.node, &self.text) == (other.time, other.node, &other.text)
+    }
 }
 
 /// The record of a cluster's run.
@@ -183,6 +194,9 @@ pub struct Run {
     pub points: RunPoints,
     #[serde(skip)]
     pub traffic: Traffic,
+    /// The stacks of a failure that is shown. They don't count when runs are compared.
+    #[serde(default, skip_serializing_if = "Stacks::is_empty")]
+    pub stacks: Stacks,
     /// The number of packets that the nodes have sent.
     pub packets: u64,
     /// A digest of all packets and all output, with their times.
@@ -373,6 +387,7 @@ impl Run {
         let mut named = (self.events.iter().flat_map(|timed| timed.event.nodes()))
             .chain(self.calls.iter().map(|call| call.client))
             .chain(self.logs.iter().map(|line| line.node))
+            .chain(self.stacks.threads.iter().map(|thread| thread.node))
             .chain(self.failed_node)
             .chain(self.not_undone)
             .chain(self.unstopped.iter().copied())

@@ -17,9 +17,11 @@ mod logs;
 mod machines;
 mod oracles;
 mod preemptions;
+mod stacks;
 mod tasks;
 
 pub use core_file::write_core;
+pub use stacks::take_stacks;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher;

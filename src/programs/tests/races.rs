@@ -58,6 +58,9 @@ fn test_race(folder: &Folder, seconds: u32, racy: &str, lock: &str) -> String {
 fn a_race_in_rust_without_a_system_call() {
     let listing = test_race(&Folder::new(), 10, "./self racy-node", "--lock");
     assert!(listing.contains("in programs::racy_node::next_id"), "{listing}");
+    let frames = Vec::from_iter(listing.lines().skip_while(|it| !it.contains(" is preempted ")));
+    assert!(frames[0].contains(" (self) is preempted "), "{listing}");
+    assert!(frames[1..3].iter().any(|it| it.ends_with("racy_node::next_id")), "{listing}");
 }
 
 fn races_in_go() {
@@ -65,6 +68,9 @@ fn races_in_go() {
     folder.build_go(&format!("{NODES}/race.go"), "race");
     let listing = test_race(&folder, 1, "./race -log", "-lock");
     assert!(listing.contains("before a write to standard error"), "{listing}");
+    for frame in ["race.go:35, in main.count", "race.go:49, in main.handle"] {
+        assert!(listing.contains(frame), "{listing}");
+    }
     let listing = test_race(&folder, 10, "./race", "-lock");
     assert!(listing.contains(" of race, in main."), "{listing}");
 }

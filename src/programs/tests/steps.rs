@@ -11,6 +11,7 @@ use crate::common::Folder;
 pub fn all() -> Vec<Trial> {
     trials![
         clients_without_an_object_check_themselves,
+        a_trace_of_a_hang_has_stacks_and_replays_equal_without_them,
         keys_of_histories_need_an_object,
         a_node_reports_assertions_in_json_lines,
         a_client_may_print_the_banner_of_the_python_sdk,
@@ -46,6 +47,21 @@ fn clients_without_an_object_check_themselves() {
     let folder = steps(&format!("test $n = 3 && exit 1; {OK}"), "true");
     assert_eq!(report(&folder, "--seeds 0 --save bug.json", 1)["shrinking"]["after"]["calls"], 3);
     folder.expect("replay bug.json -- c.toml", 0, "c1 exits with status 1");
+}
+
+fn a_trace_of_a_hang_has_stacks_and_replays_equal_without_them() {
+    let folder = with_client("", "read -r step; echo tired >&2; sleep 99; true");
+    folder.expect("test c.toml --seeds 0 --save hang.json", 1, "(sh) waits for a child process");
+    folder.expect("replay hang.json", 3, "(sleep) sleeps until ");
+
+    let mut file = folder.json("hang.json");
+    let run = file["trace"]["run"].as_object_mut().unwrap();
+    assert_eq!(run.remove("stacks").unwrap()["threads"][0]["awaited"], "child");
+    run["logs"][0].as_object_mut().unwrap().remove("after").unwrap();
+    folder.write("older.json", &file.to_string());
+    assert!(!folder.expect("replay older.json", 3, "c1 | tired").contains("the threads of"));
+    let replay = folder.expect("replay older.json -- c.toml", 0, "the threads of c1");
+    assert!(!replay.contains("differ"), "{replay}");
 }
 
 fn keys_of_histories_need_an_object() {

@@ -16,7 +16,6 @@ use seedbed::world::verify::Violation;
 
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::name_of;
-use crate::harness::switches;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::time::{self, MILLISECOND};
 use crate::harness::verdict::Outcome;
@@ -62,8 +61,8 @@ pub fn of(test: &Test, trace: &Trace) -> ExternalRun {
     };
     drawn.names = lanes.0.iter().map(name).collect();
     drawn.remarks.push(Vec::new());
-    for (step, lines) in run.steps.iter().zip(&logged) {
-        drawn.remarks.push([switches::lines(&step.switches), listing::stderr(lines)].concat());
+    for (switches, lines) in listing::switches_of_steps(run, false).into_iter().zip(&logged) {
+        drawn.remarks.push([switches, listing::stderr(lines)].concat());
     }
     drawn.fields.push(Vec::new());
     drawn.fields.extend(cards::fields(test, trace, &logged));

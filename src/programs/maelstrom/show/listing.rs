@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_supervisor::Switch;
 use seedbed_support::partition::Partition;
 use seedbed_support::plural::counted;
 use serde_json::value::RawValue;
@@ -22,9 +23,11 @@ use crate::maelstrom::show::folding;
 const STEPS_MAX: usize = 100;
 /// The most calls of a run, such as a shrunk one, of which a listing has every one.
 const CALLS_MAX: usize = 20;
-/// The most lines of each kind (switches, messages, standard error) that a listing has for one step
-/// without `--full`.
+/// The most lines of each kind (messages, standard error) that a listing has for one step without
+/// `--full`.
 const LINES_MAX: usize = 6;
+/// The number of last preemptions whose stacks a listing has without `--full`.
+const STACKS_MAX: usize = 8;
 /// The most characters in a line of a listing without `--full`.
 const COLUMNS_MAX: usize = 160;
 
@@ -138,6 +141,29 @@ pub fn sent(run: &Run, step: usize) -> Vec<String> {
     lines.collect()
 }
 
+/// For each step, the lines of its thread switches with their stacks. Unless `is_full`, only the
+/// last switches of a step are listed, and only the last preemptions of the run have a stack.
+pub fn switches_of_steps(run: &Run, is_full: bool) -> Vec<Vec<String>> {
+    let count = run.preemptions().count();
+    let mut stacks = run.stacks.of_preemptions(count).enumerate();
+    let of_step = |step: &Step| {
+        let hidden = if is_full { 0 } else { step.switches.len().saturating_sub(2 * STACKS_MAX) };
+        let mut lines = Vec::new();
+        lines.extend((hidden > 0).then(|| format!("… {}", counted(hidden, "earlier line"))));
+        for (position, switch) in step.switches.iter().enumerate() {
+            let is_preemption = matches!(switch, Switch::Preempted { .. });
+            let (index, stack) = is_preemption.then(|| stacks.next()).flatten().unwrap_or_default();
+            if position >= hidden {
+                lines.push(switches::line(switch, stack));
+                let shown = stack.filter(|_| is_full || index + STACKS_MAX >= count);
+                lines.extend(shown.iter().flat_map(|stack| stack.lines(is_full)));
+            }
+        }
+        lines
+    };
+    run.steps.iter().map(of_step).collect()
+}
+
 pub fn stderr(lines: &[&str]) -> Vec<String> {
     lines.iter().map(|line| format!("stderr: {line}")).collect()
 }
@@ -194,6 +220,7 @@ pub fn steps(
     let is_cut = selection.from.is_none() && selected.len() > limit(STEPS_MAX);
     let main = is_cut.then(|| main_steps(run, violation, &selected));
     let (mut lines, mut omitted, mut routine) = (Vec::new(), 0, 0);
+    let switches = switches_of_steps(run, selection.full);
     for index in selected {
         let step = &run.steps[index];
         if main.as_ref().is_some_and(|main| !main.contains(&index)) {
@@ -212,7 +239,8 @@ pub fn steps(
             false => folding::own_lines(run, index),
         };
         routine += step.stderr.lines().count() - logged.len();
-        for mut details in [switches::lines(&step.switches), sent(run, index), stderr(&logged)] {
+        lines.extend(switches[index].iter().map(|line| format!("{:19}{line}", "")));
+        for mut details in [sent(run, index), stderr(&logged)] {
             if details.len() > most {
                 let rest = details.split_off(most - 1);
                 details.push(format!("… {}", counted(rest.len(), "more line")));
@@ -226,6 +254,7 @@ pub fn steps(
     if routine > 0 {
         lines.push(format!("      … {}, which `--full` lists", folded(routine)));
     }
+    lines.extend(run.stacks.advice().map(|advice| format!("      {advice}")));
     lines.iter().map(|line| excerpt(line, limit(COLUMNS_MAX))).collect()
 }
 

@@ -12,6 +12,7 @@ use seedbed_supervisor::local::{Boot, Denial, Devices, LocalProcess, Namespace};
 use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
 
+use super::logs::Order;
 use super::tasks::Job;
 use super::{Due, Pending, Phase, Progress, Simulation, Stop, Test};
 use crate::harness::aim::Effect;
@@ -300,7 +301,7 @@ impl Simulation<'_> {
     }
 
     /// Handles a line of the standard output of `node`.
-    fn take_line(&mut self, node: usize, line: &str) -> Progress {
+    pub(super) fn take_line(&mut self, node: usize, line: &str) -> Progress {
         self.recorded_bytes += line.len();
         match self.cluster.nodes[node].role {
             _ if self.take_report(node, line)? => {}
@@ -340,13 +341,15 @@ impl Simulation<'_> {
         if !output.stdout.is_empty() || !output.stderr.is_empty() {
             (self.now, node as u64, &output.stdout, &output.stderr).hash(&mut self.digest);
         }
-        self.log_text(node, &output.stderr);
+        let lines_before_preemptions = output.lines_before_preemptions;
+        let order = Order { start: self.positions, lines_before_preemptions };
+        self.log_stderr(node, &output.stderr, &order);
         self.record_preemptions(node, output.switches);
         let mut strikes = self.aimer.take_strikes();
         let last = strikes.pop_if(|it| !matches!(it.hit.effect, Effect::DiskError { .. }));
         strikes.into_iter().try_for_each(|strike| self.begin_aimed_fault(node, strike))?;
         self.take_assertions(node)?;
-        output.stdout.iter().try_for_each(|line| self.take_line(node, line))?;
+        self.take_stdout(node, &output.stdout, &order)?;
         if let Some(failure @ Failure::Unsupervised(_)) = &output.failure {
             return self.note_exit(node, failure);
         } else if let Some(strike) = last {

@@ -1,6 +1,6 @@
 //! The violations that the nodes' own code shows: panics, assertions, and steps that never end.
 
-use super::{Progress, Simulation, Stop};
+use super::{Pending, Progress, Simulation, Stop};
 use crate::harness::text::excerpt;
 use crate::harness::time;
 use crate::harness::verdict::Violation;
@@ -10,7 +10,7 @@ use crate::servers::faults::Fault;
 use crate::servers::run::Event;
 
 /// The property that each step of a self-checking client ends, and so do its last checks.
-const STEPS_END: &str = "steps end";
+pub(super) const STEPS_END: &str = "steps end";
 
 /// The most assertions that a run records.
 const ASSERTIONS_MAX: usize = 100_000;
@@ -83,6 +83,20 @@ impl Simulation<'_> {
         stop
     }
 
+    /// Whether no thread of any node would ever run again: none is paused, and no timer, packet,
+    /// start or call is pending.
+    fn do_all_threads_wait(&self) -> bool {
+        let only_checks = |pending: &Pending| {
+            use Pending::{Deadline, ExitTimeout, FinalCallTimeout, ReadyTimeout};
+            matches!(
+                pending,
+                Deadline | ExitTimeout { .. } | FinalCallTimeout { .. } | ReadyTimeout { .. }
+            )
+        };
+        self.queue.iter().all(|(_, pending)| only_checks(pending))
+            && !self.faults.iter().any(|(_, fault)| matches!(fault, Fault::Pause(_)))
+    }
+
     /// The `Stop` for a self-checking `client` that hangs: in the call with the index `call`, or
     /// else in its last checks.
     pub(super) fn hang(&mut self, client: usize, call: Option<usize>) -> Stop {
@@ -99,10 +113,15 @@ impl Simulation<'_> {
             return stop;
         }
         self.run.failed_node = Some(client);
-        let reason = format!(
-            "{what}, not even within {seconds} s after the recovery. If it only needs longer, \
-             raise the step timeout."
-        );
+        let reason = match self.do_all_threads_wait() {
+            true => format!(
+                "{what}. All threads wait without a timeout, as after a deadlock or a lost wake-up."
+            ),
+            false => format!(
+                "{what}, not even within {seconds} s after the recovery. Some thread can still \
+                 wake up. If {name} only needs longer, raise the step timeout."
+            ),
+        };
         Stop::Violated(Violation::new(STEPS_END, reason, call))
     }
 }

@@ -1,0 +1,77 @@
+//! Which frames of a stack a trace stores, and which of those a listing shows.
+
+use seedbed_support::plural::counted;
+
+use super::frame::{Frame, Owner};
+use crate::harness::text::excerpt;
+
+/// The functions in which the test harness waits for a node's closure. Their callers are left out.
+const HARNESS: [&str; 2] = ["seedbed_cluster::node::run", "test::test_main_static"];
+/// The crate whose frames below a task of the user are the same for all tasks.
+const EXECUTOR: &str = "tokio";
+
+/// The most frames of a stack that a trace stores.
+const STORED_MAX: usize = 100;
+/// The number of frames that are stored of a stack that has only frames of the system.
+const SYSTEM_FRAMES: usize = 4;
+/// The most consecutive frames of the user that an abridged listing has.
+const DEPTH_OF_USER: usize = 20;
+
+fn is_harness(frame: &Frame) -> bool {
+    frame.function.as_deref().is_some_and(|function| HARNESS.contains(&function))
+}
+
+/// The inner `frames`, without those of an executor that runs the user's code.
+pub fn above_executor(frames: &[Frame]) -> &[Frame] {
+    let is_executor = |it: &&Frame| matches!(&it.owner, Owner::Package(name) if name == EXECUTOR);
+    let inner = &frames[..frames.len() - frames.iter().rev().take_while(is_executor).count()];
+    if inner.iter().any(|frame| frame.owner == Owner::User) { inner } else { frames }
+}
+
+/// Drops the frames of the system, except the one in which the other code currently is, such as
+/// `Mutex::lock`.
+pub fn essential(mut frames: Vec<Frame>) -> Vec<Frame> {
+    let mut inner = frames.iter().take_while(|frame| frame.owner == Owner::System);
+    if let Some(harness) = inner.find(|frame| is_harness(frame)) {
+        return vec![harness.clone()];
+    }
+    let Some(first) = frames.iter().position(|frame| frame.owner != Owner::System) else {
+        let innermost = frames.into_iter().enumerate();
+        let telling = innermost.filter(|(index, frame)| *index == 0 || frame.function.is_some());
+        return telling.map(|(_, frame)| frame).take(SYSTEM_FRAMES).collect();
+    };
+    let outer = frames.split_off(first).into_iter().filter(|frame| frame.owner != Owner::System);
+    frames.pop().into_iter().chain(outer).take(STORED_MAX).collect()
+}
+
+/// The indented lines of `frames`. With a `depth`, consecutive frames of a package are cut to so
+/// many inner ones, and the one that other code has called.
+pub fn lines(frames: &[Frame], depth: Option<usize>) -> Vec<String> {
+    let line = |frame: &Frame| match is_harness(frame) {
+        true => "  in the test harness".to_owned(),
+        false => format!("  {}", excerpt(&frame.to_string(), 300)),
+    };
+    let Some(depth) = depth else { return frames.iter().map(line).collect() };
+    let groups = Vec::from_iter(frames.chunk_by(|inner, outer| inner.owner == outer.owner));
+    let (mut lines, has_executor) = (Vec::new(), above_executor(frames).len() < frames.len());
+    for (index, group) in groups.iter().enumerate() {
+        let is_last = index + 1 == groups.len();
+        let (inner, whose) = match &group[0].owner {
+            Owner::Package(name) => {
+                let is_executor = has_executor && is_last;
+                (if is_executor { 0 } else { depth }, format!(" of {}", excerpt(name, 100)))
+            }
+            _ => (DEPTH_OF_USER, String::new()),
+        };
+        let outer = usize::from(!is_last);
+        match group.len().saturating_sub(inner + outer) {
+            0 | 1 => lines.extend(group.iter().map(line)),
+            folded => {
+                lines.extend(group[..inner].iter().map(line));
+                lines.push(format!("  … {}{whose}", counted(folded, "frame")));
+                lines.extend(group[inner + folded..].iter().map(line));
+            }
+        }
+    }
+    lines
+}
