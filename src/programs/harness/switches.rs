@@ -22,7 +22,7 @@ fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
 pub fn line(switch: &Switch, stack: Option<&Stack>) -> String {
     match switch {
         Switch::Preempted { thread, by, .. } if by.is_spurious_wake_up => {
-            format!("thread {thread} has a spurious wake-up")
+            stack.map_or(format!("thread {thread}"), Stack::title) + " has a spurious wake-up"
         }
         Switch::Preempted { thread, by, descriptor } => {
             let seconds = time::in_seconds(by.delay.into());

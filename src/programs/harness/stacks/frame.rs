@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display};
 
+use seedbed_supervisor::local::crate_of;
 use seedbed_supervisor::stack;
 use serde::{Deserialize, Serialize};
 
@@ -45,12 +46,6 @@ enum Place {
     Binary { file: String, offset: u64 },
     /// Code that is generated at run time.
     Generated,
-}
-
-/// The first crate that a Rust function's name has: `moka` for `<&moka::Cache as Clone>::clone`.
-fn crate_of(function: &str) -> Option<&str> {
-    let (before, _) = function.split_once("::")?;
-    before.rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_').next()
 }
 
 /// The package of a dependency's file: `lock_api` for `lock-api-0.4.1/src/lib.rs`.
