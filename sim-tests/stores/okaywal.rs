@@ -50,7 +50,7 @@ fn put(key: &str, size: usize) -> Outcome {
 fn check(promised: Vec<String>) -> Outcome {
     put("later", 10)?;
     let (_, keys) = open()?;
-    for key in durable_keys(&promised) {
+    for key in durable_keys(&promised).chain(["later"]) {
         assert!(keys.contains(&key.into()), "{key} is lost");
     }
     Ok(())

@@ -87,6 +87,11 @@ fn a_failed_commit_corrupts_the_store() {
 }
 
 #[test]
+fn version_2_survives_crashes_without_disk_errors() {
+    v2_1_1::commit(SMALL, NO_CACHE).without_power_loss().assert_holds();
+}
+
+#[test]
 fn version_5_survives_disk_errors_and_crashes_in_its_repair() {
     v5_0_1::commit(SMALL, NO_CACHE).crash_recovery(10).assert_holds();
 }

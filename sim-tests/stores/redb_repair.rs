@@ -82,7 +82,7 @@ version!(v4_1_0, redb4, io::Error);
 version!(v5_0_1, redb5, redb5::BackendError);
 
 /// More than there are states. A sample of 10 misses the bug.
-const RECOVERIES: usize = 30;
+const RECOVERIES: usize = 1_000;
 
 #[test]
 fn a_crash_in_the_repair_undoes_a_commit() {

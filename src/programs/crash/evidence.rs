@@ -10,6 +10,7 @@ use super::Fault;
 use super::calls::Call;
 use super::checker::{Checker, Checks};
 use super::machine::{FOLDER, TMP, supervised};
+use super::promises::Promises;
 use super::run::{Program, Recording, uncopied};
 use super::search::Search;
 use super::states::States;
@@ -141,19 +142,15 @@ impl Controls<'_> {
         Ok(None)
     }
 
-    /// Whether a promise follows the last point only because the C library has buffered it.
-    fn is_flushed_at_exit(&self) -> Result<bool, String> {
+    /// The promises of a run in which the C library flushes each line, if it is otherwise the same.
+    fn flushed_promises(&self) -> Result<Option<Promises>, String> {
         let States { workload, recording, .. } = self.states;
-        let late = |run: &Recording| run.promises.after_last_point(run.calls.len());
-        if late(recording) == 0 {
-            return Ok(false);
-        }
         let program = (Program::LineBuffered, Fault::Crash);
         let flushed = supervised(|tracer| workload.run(tracer, program, &mut |_| GO_ON))?;
         // A program may behave otherwise at a terminal.
         let is_same =
             flushed.calls == recording.calls && flushed.promises.lines == recording.promises.lines;
-        Ok(is_same && late(&flushed) < late(recording))
+        Ok(is_same.then_some(flushed.promises))
     }
 
     /// The verdict of a whole search that has found nothing, and the caveats of a pass.
@@ -177,7 +174,10 @@ impl Controls<'_> {
         let Recording { calls, promises, leaves_process, mapped, .. } = self.states.recording;
         // A closure's promises are never buffered.
         let printed = (!self.checks.test.has_closures).then_some(promises);
-        let is_buffered = printed.is_some() && self.is_flushed_at_exit()?;
+        let flushed = if printed.is_some() { self.flushed_promises()? } else { None };
+        let late = |promises: &Promises| promises.after_last_point(calls.len());
+        let is_buffered = flushed.as_ref().is_some_and(|flushed| late(flushed) < late(promises));
+        caveats.extend(printed.and_then(|promises| promises.caveat(flushed.as_ref())));
         let buffered = "a promise waits in a buffer until after the last point: flush each line, \
                         or start the command with `stdbuf -oL`";
         caveats.extend(mapped.first().map(|name| {

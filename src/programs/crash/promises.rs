@@ -30,9 +30,11 @@ pub struct Promises {
     pub lines: Vec<String>,
     /// The number of calls before each promise.
     calls_before: Vec<usize>,
-    /// Whether one write has had several promises, and has filled a buffer or followed several
-    /// commits.
+    /// Whether one write has had several promises, most of which may have had their own commits.
     has_late_batch: bool,
+    /// The most promises of one write that has filled a buffer, or has followed several syncs. It
+    /// may belong to a group commit.
+    doubtful_batch: Option<usize>,
     /// Whether a promise was begun before a point, and ended after it.
     is_split: bool,
 }
@@ -46,8 +48,10 @@ impl Promises {
         }
         let latest = self.calls_before.last().copied().unwrap_or(0);
         let bytes: usize = output.stdout.iter().map(|line| line.len() + 1).sum();
-        self.has_late_batch |= output.lines_at_once.is_some()
-            && (bytes >= FULL_BUFFER || commits_in(&calls[latest..]) > 1);
+        let commits = commits_in(&calls[latest..]);
+        let batch = output.lines_at_once.filter(|_| bytes >= FULL_BUFFER || commits > 1);
+        self.has_late_batch |= batch.is_some_and(|lines| 2 * commits > lines);
+        self.doubtful_batch = self.doubtful_batch.max(batch);
         self.calls_before.extend(output.stdout.iter().map(|_| calls.len()));
         self.lines.extend_from_slice(&output.stdout);
     }
@@ -55,6 +59,17 @@ impl Promises {
     /// The number of promises that follow all `calls` of their run.
     pub fn after_last_point(&self, calls: usize) -> usize {
         self.calls_before.iter().rev().take_while(|before| **before == calls).count()
+    }
+
+    /// The clause that weakens a pass, if some promises may have been buffered. `flushed` has the
+    /// same promises from a run that flushes each line.
+    pub fn caveat(&self, flushed: Option<&Promises>) -> Option<String> {
+        if flushed.is_some_and(|flushed| flushed.calls_before != self.calls_before) {
+            return Some(
+                "a promise waits in a buffer, and is tested only from its flush on".to_owned(),
+            );
+        }
+        Some(format!("{} promises come at once, and may have been buffered", self.doubtful_batch?))
     }
 
     /// Why some promises of a command with so many `calls` are not tested, if that is so.

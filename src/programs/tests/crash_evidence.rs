@@ -29,6 +29,9 @@ fn a_check_that_reads_outside_the_folder_is_incomplete() {
         ("echo a > $f", "grep -q a $f", 3),
         ("echo a > $f.new; mv $f.new $f", "read line < $f", 3),
         (": > $f", "test -e $f", 3),
+        ("echo a > $f; : > $f", "cat <> $f", 3),
+        ("echo a > $f; rm $f", "cat <> $f", 3),
+        (": > $f", ": <> $f", 0),
         (": > $f", "ls ${f%/*} | grep file", 3),
         ("rm -f $f", "test ! -e $f", 3),
         ("echo a >> $f", "echo b >> $f", 0),
@@ -77,6 +80,7 @@ fn promises_that_are_partly_buffered_are_noticed() {
         (r#"sh add 1 "%s%.0s\n"; sh add "2 3 4" "%s%.0s\n" | sort"#, 3, "come late and at once"),
         (r#"for n in 1 2; do sh add "1 2" "%-2047s%.0s\n" | sort; done"#, 3, "late and at once"),
         (r#"for n in 1 2; do sh add "1 2" "%s%.0s\n" | sort; done"#, 3, "each line by itself"),
+        (r#"for n in 1 2; do sh add "1 2" "%s\n%s\n" | sort; done"#, 0, "4 promises come at once"),
         (r#"sh add "2 3 4" "%s%.0s\n" | sort; : > clean"#, 3, "come late and at once"),
         (r#"sh add 1 "%s%.0s\n"; sync log; sh add 2 "%s\n%s\n""#, 0, "at 4 points (only"),
         (r#": > log; sh add 1 "%s%.0s\n"; sh add "2 3" "%s\n%s\n""#, 0, "at 4 points (only"),
@@ -136,6 +140,8 @@ fn a_single_promise_in_the_buffer_of_glibc_is_noticed() {
     ] {
         folder.expect(&crash(options, &format!("sed -n {script} input")), status, text);
     }
+    let with_later_point = r#"sh -c "sed -n -e p -e 'w db' input; rm input""#;
+    folder.expect(&crash(options, with_later_point), 0, "is tested only from its flush on");
 }
 
 fn a_process_that_outlives_a_disk_error_is_named() {

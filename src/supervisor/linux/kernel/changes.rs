@@ -249,6 +249,12 @@ impl Kernel {
             {
                 inputs.record.borrow_mut().files_read.insert(file.identity());
             }
+        } else if let Some(outside) = self.devices.outside.as_ref().filter(|it| it.is_watching())
+            && file.kind() == S_IFREG
+            && let Ok(real) = fs::read_link(path_of(&file.fd))
+        {
+            // A journal that is empty after the command may not be so after a crash.
+            outside.note_lookup(&real);
         }
     }
 }
