@@ -175,10 +175,9 @@ impl Controls<'_> {
         // A closure's promises are never buffered.
         let printed = (!self.checks.test.has_closures).then_some(promises);
         let flushed = if printed.is_some() { self.flushed_promises()? } else { None };
-        let late = |promises: &Promises| promises.after_last_point(calls.len());
-        let is_buffered = flushed.as_ref().is_some_and(|flushed| late(flushed) < late(promises));
-        caveats.extend(printed.and_then(|promises| promises.caveat(flushed.as_ref())));
-        let buffered = "a promise waits in a buffer until after the last point: flush each line, \
+        let is_buffered = flushed.is_some_and(|flushed| !promises.come_as_in(&flushed));
+        caveats.extend(printed.and_then(Promises::caveat));
+        let buffered = "a promise waits in a buffer until after a later point: flush each line, \
                         or start the command with `stdbuf -oL`";
         caveats.extend(mapped.first().map(|name| {
             format!("no crash is tried between two stores to a shared mapping, as of {name}")

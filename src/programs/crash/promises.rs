@@ -57,18 +57,17 @@ impl Promises {
     }
 
     /// The number of promises that follow all `calls` of their run.
-    pub fn after_last_point(&self, calls: usize) -> usize {
+    fn after_last_point(&self, calls: usize) -> usize {
         self.calls_before.iter().rev().take_while(|before| **before == calls).count()
     }
 
-    /// The clause that weakens a pass, if some promises may have been buffered. `flushed` has the
-    /// same promises from a run that flushes each line.
-    pub fn caveat(&self, flushed: Option<&Promises>) -> Option<String> {
-        if flushed.is_some_and(|flushed| flushed.calls_before != self.calls_before) {
-            return Some(
-                "a promise waits in a buffer, and is tested only from its flush on".to_owned(),
-            );
-        }
+    /// Whether each promise follows the same point as in `other`.
+    pub fn come_as_in(&self, other: &Promises) -> bool {
+        self.calls_before == other.calls_before
+    }
+
+    /// The clause that weakens a pass, if some promises may have been buffered.
+    pub fn caveat(&self) -> Option<String> {
         Some(format!("{} promises come at once, and may have been buffered", self.doubtful_batch?))
     }
 

@@ -141,7 +141,7 @@ fn a_single_promise_in_the_buffer_of_glibc_is_noticed() {
         folder.expect(&crash(options, &format!("sed -n {script} input")), status, text);
     }
     let with_later_point = r#"sh -c "sed -n -e p -e 'w db' input; rm input""#;
-    folder.expect(&crash(options, with_later_point), 0, "is tested only from its flush on");
+    folder.expect(&crash(options, with_later_point), 3, "a promise waits in a buffer");
 }
 
 fn a_process_that_outlives_a_disk_error_is_named() {
