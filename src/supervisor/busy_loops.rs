@@ -32,8 +32,9 @@ pub(crate) enum Observation {
 /// nevertheless, it only computes, and the run starts again without the breakpoint. So a long
 /// computation has the same run on a slow machine, where it is suspected, as on a fast one.
 ///
-/// If an attempt ends within its new loop, the time slices may have made a timeout expire. Such a
-/// loop is kept only if the run reaches a limit without it.
+/// The time slices may have made a timeout expire if an attempt ends within its new loop, or if
+/// they have slowed an earlier use of that loop. Such a loop is kept only if the run reaches a limit
+/// without it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BusyLoops {
     /// An instruction of each loop whose iterations are counted.
@@ -49,6 +50,8 @@ pub(crate) struct BusyLoops {
     pub steps: u64,
     /// The index of the loop of each thread that has not left it since the end of a time slice.
     pub entered: Vec<usize>,
+    /// The indices of the new loops in which a time slice has ended before they were suspected.
+    entered_early: Vec<usize>,
     /// Whether a program has reached a limit on CPU time or memory in this attempt.
     pub has_reached_limit: bool,
     /// The loops of the last attempt that has ended within a new one.
@@ -66,8 +69,9 @@ impl BusyLoops {
     pub fn needs_another_attempt(&mut self) -> bool {
         self.steps = 0;
         let entered = std::mem::take(&mut self.entered).into_iter();
-        let unfinished = entered.filter(|index| self.is_on_trial(*index)).min();
-        if let Some(index) = unfinished.filter(|_| self.observation.is_none()) {
+        let entered = entered.chain(std::mem::take(&mut self.entered_early));
+        let doubtful = entered.filter(|index| self.is_on_trial(*index)).min();
+        if let Some(index) = doubtful.filter(|_| self.observation.is_none()) {
             self.fallback = Some(self.known.clone());
             self.observation = Some(Observation::Computes(index));
         }
@@ -90,6 +94,15 @@ impl BusyLoops {
             }
         }
         true
+    }
+
+    /// Notes that a thread's first time slice in the loop with `index` ends at `time`.
+    pub fn enter(&mut self, index: usize, time: Time) {
+        self.entered.push(index);
+        let trial = (index + self.found.len()).checked_sub(self.known.len());
+        if trial.is_some_and(|trial| Moment { step: self.steps, time } < self.found[trial]) {
+            self.entered_early.push(index);
+        }
     }
 
     pub fn is_new(&self, site: &Site) -> bool {

@@ -1,10 +1,11 @@
 //! What the seeds of a single node do to its threads: preemptions, wake-ups and time slices.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
 use std::sync::mpsc::{self, TrySendError};
 use std::sync::{Condvar, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{hint, thread};
 
 use seedbed_cluster::Cluster;
@@ -22,6 +23,17 @@ fn read_twice() {
 #[should_panic = "preemptions to 2, "]
 fn a_window_between_two_loads_is_hit_and_shrunk_to_its_two_preemptions() {
     Cluster::blocking_single(read_twice).simulate(0..500).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn preemptions_outlast_the_start_of_a_child_process() {
+    let cluster = Cluster::blocking_single(|| {
+        assert!(Command::new("true").status().unwrap().success());
+        assert!(Command::new("no-such-program").status().is_err());
+        read_twice();
+    });
+    cluster.simulate(0..500).assert_panics("[0, 1]");
 }
 
 fn wait_for_flag(checks_again: bool) {
@@ -110,6 +122,23 @@ fn a_long_computation_makes_no_timeout_expire() {
             sender.send(())
         });
         receiver.recv_timeout(Duration::from_secs(1)).unwrap();
+    });
+    cluster.simulate(0..1).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_long_computation_slows_no_earlier_use_of_its_loop() {
+    fn count_to(end: u32) {
+        let count = AtomicU32::new(0);
+        while count.fetch_add(1, SeqCst) < end {}
+    }
+    let cluster = Cluster::blocking_single(|| {
+        thread::spawn(|| thread::sleep(Duration::from_secs(20)));
+        let begin = Instant::now();
+        count_to(4_000);
+        assert!(begin.elapsed() < Duration::from_secs(1));
+        count_to(100_000_000);
     });
     cluster.simulate(0..1).assert_holds();
 }

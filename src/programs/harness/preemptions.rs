@@ -162,7 +162,10 @@ impl PreemptionPoints {
             _ => Vec::new(),
         };
         if all.is_empty() {
-            all.extend((0..=random.index(BY_KIND_MAX)).map(|_| self.draw_by_kind(random, 0)));
+            // The first one often outlasts the time slice of an interpreter.
+            all.push(self.draw_by_kind(random, Time::MAX));
+            all.extend((0..random.index(BY_KIND_MAX)).map(|_| self.draw_by_kind(random, 0)));
+            all[1..].iter_mut().for_each(|it| it.delay = 0);
         }
         draw_delays(&mut all, budget, random);
         if !random.one_in(3) {

@@ -50,6 +50,8 @@ pub struct Covered {
     pub points: BTreeMap<usize, PreemptionPoints>,
     /// The coverage of each program, which the next stage extends.
     pub coverage: BTreeMap<usize, Coverage>,
+    /// Whether a limit has kept the runs from following all code.
+    pub is_partial: bool,
 }
 
 /// The programs of a cluster's commands, as they were found on this machine.

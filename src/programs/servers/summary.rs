@@ -190,10 +190,9 @@ impl Summarize for Test {
                 &mut self.cluster.clients().filter(|client| run.has_stopped_writing(*client)),
             ),
             packets: run.packets,
-            is_coverage_partial: plan.preemptions.iter().any(|it| it.preemption.site.is_some())
-                && self
-                    .covered(commands, 0)
-                    .is_ok_and(|it| it.coverage.values().any(|it| it.is_exhausted())),
+            is_coverage_partial: self.cluster.has_preemptions
+                && plan.seed > 0
+                && self.covered(commands, self.stage_of(plan.seed)).is_ok_and(|it| it.is_partial),
             preemptions: run.preemptions().count() as u64,
             exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
             left: of_run(&mut exits().filter(|it| matches!(role(it), Role::Client))),
@@ -292,7 +291,11 @@ impl Summarize for Test {
                  their file empty, stopped within a line, or written many lines at once"
             )
         });
-        (old > 0).then_some(warning).into_iter().chain(left).chain(unflushed).collect()
+        let partial =
+            "the coverage run has not followed all code, so only a part has preemption points";
+        let is_partial = totals.statistics.is_coverage_partial && totals.ending.is_none();
+        let own = [(old > 0).then_some(warning), is_partial.then(|| partial.to_owned())];
+        own.into_iter().flatten().chain(left).chain(unflushed).collect()
     }
 
     fn notes(summary: &Summary) -> Vec<String> {
@@ -321,11 +324,6 @@ impl Summarize for Test {
             counts.unable_to_write.notes(|name| format!("the last writes of {name} all fail")),
         );
         notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
-        if counts.is_coverage_partial {
-            notes.push(
-                "a server executes so much code that only a part has preemption points".into(),
-            );
-        }
         let untested = counts.assertions.iter().filter(|(_, runs)| **runs == 0);
         let untested = Vec::from_iter(untested.map(|(message, _)| format!("\"{message}\"")));
         if !untested.is_empty() {

@@ -101,12 +101,13 @@ impl Test {
         let stops =
             |all: &BTreeMap<usize, Coverage>| all.values().map(Coverage::stops).sum::<u32>();
         let (stops_max, mut busy_loops) = (stops(&all) + STAGE_STOPS, None);
+        let mut is_cut = earlier.is_some_and(|earlier| earlier.is_partial);
         for seed in ALL_STAGES[stage].covered.clone() {
             let mut plan = self.plan_of_coverage(seed);
             earlier.inspect(|earlier| plan.add_preemptions(&self.cluster, &earlier.points));
             plan.busy_loops = busy_loops.unwrap_or(plan.busy_loops);
-            let is_within_limits;
-            (all, busy_loops, is_within_limits) =
+            let (is_within_limits, is_open);
+            (all, busy_loops, is_within_limits, is_open) =
                 with_simulation(self, commands, &plan, |mut simulation, _| {
                     simulation.coverage.clone_from(&all);
                     // A failure ends the run early. The seeds will show it.
@@ -116,23 +117,28 @@ impl Test {
                     };
                     // The seeds may find what this run has written.
                     Outside::of(&simulation.outside);
-                    (
-                        simulation.coverage,
-                        Some(simulation.plan.busy_loops.clone()),
-                        is_within_limits,
-                    )
+                    let (busy_loops, is_open) =
+                        (simulation.plan.busy_loops.clone(), simulation.has_open_call());
+                    (simulation.coverage, Some(busy_loops), is_within_limits, is_open)
                 })?;
+            is_cut |= is_open && self.is_one_round();
             if !is_within_limits || !self.is_one_round() || stops(&all) > stops_max {
                 break;
             }
         }
         let busy_loops = busy_loops.unwrap_or_default();
         let points = all.iter().map(|(group, it)| (*group, PreemptionPoints::of(it, &busy_loops)));
-        Ok(Covered { points: points.collect(), coverage: all })
+        let is_partial = is_cut || all.values().any(Coverage::is_exhausted);
+        Ok(Covered { points: points.collect(), coverage: all, is_partial })
     }
 }
 
 impl Simulation<'_> {
+    /// Whether a call has not ended, or none has begun.
+    fn has_open_call(&self) -> bool {
+        self.run.calls.is_empty() || self.run.calls.iter().any(|call| call.end.is_none())
+    }
+
     /// Runs the warm-up and the rounds of a coverage run.
     fn run_rounds(&mut self) -> Progress {
         let warm_up = WARM_UP_CALLS.min(self.plan.calls.len() / 4);
@@ -144,10 +150,7 @@ impl Simulation<'_> {
         let work_max = self.work + WORK_MAX;
         if self.plan.calls.is_empty() {
             self.coverage.values_mut().for_each(Coverage::begin);
-            let is_open = |it: &Self| {
-                it.run.calls.is_empty() || it.run.calls.iter().any(|call| call.end.is_none())
-            };
-            return self.run_while(&|it| is_open(it) && it.work < work_max);
+            return self.run_while(&|it| it.has_open_call() && it.work < work_max);
         }
         for round in 0..CALLS_MAX / ROUND_CALLS {
             for (group, coverage) in &mut self.coverage {

@@ -98,6 +98,7 @@ impl Kernel {
 
     /// Prepares the breakpoints before the thread `id` runs.
     pub(super) fn prepare_breakpoints(&mut self, id: Id) -> Result<()> {
+        self.renew_breakpoints();
         self.prepare_coverage(id)?;
         let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
         let has_none = |address: &mut u64| {

@@ -18,6 +18,7 @@ use crate::busy_loops::{BusyLoops, Moment, Observation};
 use crate::linux::instruction::Flow;
 use crate::linux::sites::{self, Location};
 use crate::linux::symbols::Symbols;
+use crate::time::SECOND;
 use crate::{Failure, Rules, Site, SiteKind};
 
 /// The number of single steps in which a loop is looked for.
@@ -109,7 +110,10 @@ impl Kernel {
         let iteration = self.scheduler.count_iteration(thread, self.clock.now());
         if iteration == Iteration::EndsSlice && thread.busy_loop.is_none() {
             thread.busy_loop = Some(index);
-            self.busy_loops.of_run.iter_mut().for_each(|loops| loops.entered.push(index));
+            self.busy_loops
+                .of_run
+                .iter_mut()
+                .for_each(|loops| loops.enter(index, self.clock.now()));
         } else if iteration == Iteration::Computes {
             self.busy_loops.indices.remove(&address);
             if let Some(loops) = self.busy_loops.of_run.as_mut().filter(|it| it.is_on_trial(index))
@@ -147,8 +151,12 @@ impl Kernel {
             return Ok(());
         }
         let state = &self.children.shared_state;
-        let could_run =
-            |it: &Thread| matches!(it.priority, Priority::Preempted { .. }) || self.is_ready(it);
+        // The clock stands still during a computation, so a brief sleep would have ended by now.
+        let could_run = |it: &Thread| {
+            matches!(it.priority, Priority::Preempted { .. })
+                || self.is_ready(it)
+                || it.wake(&self.clock).is_some_and(|wake| wake <= self.clock.now() + SECOND)
+        };
         state
             .is_starving
             .store(self.threads.iter().any(|(other, it)| *other != id && could_run(it)), Relaxed);

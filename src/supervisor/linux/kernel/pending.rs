@@ -1,7 +1,7 @@
 //! The preemptions that the caller has requested and that are yet to happen, and when each is due.
 
 use crate::linux::callers::Callers;
-use crate::{Preemption, Rules, SiteKind};
+use crate::{Preemption, Rules, Site, SiteKind};
 
 /// The most pending preemptions before [`Rules::V5`].
 const PENDING_MAX: usize = 8;
@@ -62,11 +62,31 @@ pub(super) struct PendingPreemptions {
     all: Vec<Pending>,
     /// The addresses of the preemptions that were withdrawn since `take_unused`.
     withdrawn: Vec<u64>,
+    /// Whether the breakpoints are to be set again.
+    has_new_code: bool,
 }
 
 impl PendingPreemptions {
     pub fn new(rules: Rules) -> Self {
-        Self { rules, all: Vec::new(), withdrawn: Vec::new() }
+        Self { rules, all: Vec::new(), withdrawn: Vec::new(), has_new_code: false }
+    }
+
+    /// Notes that code may lack its breakpoints: a `fork` has removed them, or the code was loaded
+    /// after they were set. Before [`Rules::V5`], they stay lost.
+    pub fn note_new_code(&mut self) {
+        self.has_new_code = self.rules >= Rules::V5;
+    }
+
+    pub fn has_new_code(&self) -> bool {
+        self.has_new_code
+    }
+
+    /// Lets `set` set the breakpoints of each site again, and return their addresses.
+    pub fn renew(&mut self, set: &mut dyn FnMut(&Site) -> Vec<u64>) {
+        self.has_new_code = false;
+        for Pending { preemption, addresses, .. } in &mut self.all {
+            *addresses = preemption.site.as_ref().map(&mut *set).unwrap_or_default();
+        }
     }
 
     pub fn is_empty(&self) -> bool {

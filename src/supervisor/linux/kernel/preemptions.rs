@@ -7,7 +7,7 @@
 use nix::{Result, libc};
 
 use super::Kernel;
-use super::pending::Occasion;
+use super::pending::{Occasion, PendingPreemptions};
 use super::thread::{Event, Id, Priority, Syscall, Wait};
 use crate::linux::callers::Callers;
 use crate::linux::sites::{self, Location};
@@ -15,6 +15,7 @@ use crate::linux::tracee::Tracee;
 use crate::time::MICROSECOND;
 use crate::{Preemption, Rules, Site, Switch};
 
+/// The most switches that a step reports. Since [`Rules::V5`], it also reports further preemptions.
 const SWITCHES_MAX: usize = 100;
 
 impl Kernel {
@@ -25,6 +26,17 @@ impl Kernel {
             preemption.site.as_ref().map(|site| kernel.set_breakpoints_at(site)).unwrap_or_default()
         });
         self.pending.add(preemption, addresses);
+    }
+
+    /// Sets the breakpoints of preemptions and of busy loops again, if code may lack them.
+    pub(super) fn renew_breakpoints(&mut self) {
+        if self.pending.has_new_code() && !self.has_shared_code() {
+            self.set_breakpoints_in_loops();
+            let mut pending =
+                std::mem::replace(&mut self.pending, PendingPreemptions::new(self.rules));
+            pending.renew(&mut |site| self.set_breakpoints_at(site));
+            self.pending = pending;
+        }
     }
 
     /// Sets breakpoints at the instructions that stand for `site`, and returns their addresses.
@@ -109,7 +121,8 @@ impl Kernel {
     }
 
     pub(super) fn note_switch(&mut self, switch: Switch) {
-        if self.switches.len() < SWITCHES_MAX {
+        let is_needed = self.rules >= Rules::V5 && matches!(switch, Switch::Preempted { .. });
+        if is_needed || self.switches.len() < SWITCHES_MAX {
             if let Switch::Preempted { thread, .. } = switch {
                 self.inspect_preempted(thread);
             }

@@ -205,7 +205,7 @@ impl Kernel {
             call.tracee.write_int(parent_tid, fd)?;
         }
         self.thread(call.thread)?.held_by = has(libc::CLONE_VFORK).then_some(id);
-        self.set_breakpoints_in_loops();
+        self.pending.note_new_code();
         Ok(Action::Executed(id.into()))
     }
 
@@ -230,7 +230,7 @@ impl Kernel {
         self.releases += 1;
         tracee.run_to_call_boundary()?;
         self.prepare_image(process, loader::take_over(tracee)?)?;
-        self.set_breakpoints_in_loops();
+        self.pending.note_new_code();
         Ok(())
     }
 
