@@ -12,6 +12,7 @@ mod coverage;
 mod final_calls;
 mod health;
 mod injection;
+mod life;
 mod links;
 mod logs;
 mod machines;
@@ -53,6 +54,7 @@ use crate::harness::verdict::Stop;
 use clients::Client;
 use contacts::Contacts;
 use final_calls::FinalCalls;
+use life::Life;
 use links::Links;
 use machines::Machine;
 use tasks::Undos;
@@ -360,8 +362,10 @@ impl<'a> Simulation<'a> {
             if seedbed_support::interrupt::interrupted() {
                 return Err(Stop::Incomplete("interrupted".to_owned()));
             }
+            assert!(self.now <= due.time, "time does not go back");
             self.now = due.time;
             self.handle(pending)?;
+            self.machines.iter().for_each(Machine::assert_invariants);
         }
         Ok(())
     }
@@ -509,8 +513,8 @@ impl<'a> Simulation<'a> {
             self.run.unreached = self.unreached_servers();
             self.run.unflushed = self.unflushed_nodes();
             self.run.are_servers_unheard = self.are_servers_unheard();
-            let servers = self.cluster.servers();
-            self.run.unstopped = servers.filter(|it| self.machines[*it].is_asked_to_stop).collect();
+            let is_stopping = |it: &usize| matches!(self.machines[*it].life, Life::Stopping(_));
+            self.run.unstopped = self.cluster.servers().filter(is_stopping).collect();
         }
         for node in 0..self.machines.len() {
             self.flush_log(node);

@@ -113,13 +113,15 @@ impl Simulation<'_> {
     }
 
     pub(super) fn make_next_call(&mut self, node: usize) {
-        if self.machines[node].process.is_none() || !self.client(node).open.is_empty() {
+        if !self.machines[node].life.is_up() || !self.client(node).open.is_empty() {
             return;
         }
         let Some(request) = self.client(node).backlog.pop_front() else { return };
         let line = request.to_string();
         self.invoke(node, self.first_process(node), request);
-        self.machines[node].process.iter_mut().for_each(|process| process.queue(&line));
+        if let Some(process) = self.machines[node].life.process_mut() {
+            process.queue(&line);
+        }
         self.wake_by(node, self.now);
     }
 
@@ -221,7 +223,7 @@ impl Simulation<'_> {
     pub(super) fn are_clients_done(&self) -> bool {
         self.clients.iter().all(|(node, client)| {
             let is_idle = client.open.is_empty() && client.backlog.is_empty();
-            self.machines[*node].process.is_none() || self.is_driven(*node) && is_idle
+            !self.machines[*node].life.is_up() || self.is_driven(*node) && is_idle
         })
     }
 
@@ -242,7 +244,7 @@ impl Simulation<'_> {
                     "prints most updates together with their ends. It must flush each line";
                 return Err(self.unusable(node, description));
             }
-            if self.machines[node].process.is_some() {
+            if self.machines[node].life.is_up() {
                 self.run.unfinished.get_or_insert(node);
             }
         }

@@ -75,7 +75,7 @@ impl Simulation<'_> {
         let is_gone = |server: usize| {
             let is_killed =
                 self.faults.iter().any(|(_, it)| it.kills() && it.nodes().contains(&server));
-            (is_killed || self.machines[server].has_left)
+            (is_killed || self.machines[server].life.has_left())
                 && self.contacts.last_data.contains_key(&[client, server])
         };
         let calm = self.run.origin + self.plan.duration;

@@ -20,7 +20,7 @@ pub fn write_core(
         // A panic or an assertion ends the run, and leaves the processes as they are.
         let _ = simulation.begin().and_then(|()| simulation.run_while(&is_due));
         let name = test.cluster.name_of(node);
-        let process = simulation.machines[node].process.as_ref();
+        let process = simulation.machines[node].life.process();
         let process =
             process.ok_or_else(|| format!("{name} is not up at {}", time::shown(time)))?;
         process.write_core(path).map_err(|why| format!("no core file of {name} is written: {why}"))

@@ -160,7 +160,7 @@ impl Simulation<'_> {
                     .preempted_nodes()
                     .filter(|it| self.cluster.nodes[*it].group == *group)
                 {
-                    if let Some(process) = &mut self.machines[node].process {
+                    if let Some(process) = self.machines[node].life.process_mut() {
                         preemptions.iter().for_each(|it| process.preempt(it.clone()));
                     }
                 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde_json::{Value, json};
 
+use super::life::Transition;
 use super::{Due, POLL_INTERVAL, Pending, Phase, Progress, Simulation};
 use crate::harness::time::{SECOND, Time};
 use crate::harness::verdict::Outcome;
@@ -75,7 +76,7 @@ impl Simulation<'_> {
     pub(super) fn begin_final_calls(&mut self) -> Progress {
         let Some(workload) = &self.test.workload else { return Ok(()) };
         self.clients.values_mut().for_each(|client| client.backlog.clear());
-        let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].process.is_some();
+        let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].life.is_up();
         let clients = Vec::from_iter(self.plan.clients.iter().copied().filter(is_up));
         let has_rounds = self.test.revision >= Revision::Recovery;
         let count = if has_rounds { usize::MAX } else { workload.final_readers() };
@@ -112,7 +113,7 @@ impl Simulation<'_> {
             && let Some(Round { mut clients, count, calls }) = self.final_calls.rounds.pop_front()
         {
             clients.retain(|client| {
-                !self.final_calls.has_given_up(*client) && !self.machines[*client].has_left
+                !self.final_calls.has_given_up(*client) && !self.machines[*client].life.has_left()
             });
             if matches!(calls[..], [FinalCall::Write { .. }]) && !self.may_write_last() {
                 let has_time =
@@ -144,7 +145,7 @@ impl Simulation<'_> {
     /// Ends the input of each self-checking client, which then makes its last checks.
     fn end_inputs(&mut self) {
         for &client in self.plan.clients.iter().filter(|it| self.cluster.is_self_checking(**it)) {
-            if let Some(process) = &mut self.machines[client].process
+            if let Some(process) = self.machines[client].life.process_mut()
                 && !self.final_calls.exits.contains_key(&client)
             {
                 process.end_input();
@@ -160,7 +161,7 @@ impl Simulation<'_> {
     /// Notes that a self-checking client has exited with 0. The run records that only if the
     /// client has left before the end of its input.
     pub(super) fn note_exit_of_client(&mut self, client: usize) {
-        self.machines[client].has_left = true;
+        self.machines[client].life.change(Transition::Leave);
         self.client(client).backlog.clear();
         let timeout = self.final_calls.exits.remove(&client);
         self.queue.cancel(timeout);
@@ -186,7 +187,7 @@ impl Simulation<'_> {
 
     /// Whether a client with its own history is still running.
     fn is_any_history_recorded(&self) -> bool {
-        let is_running = |node: &usize| self.machines[*node].process.is_some();
+        let is_running = |node: &usize| self.machines[*node].life.is_up();
         self.plan.clients.iter().any(|it| !self.is_driven(*it) && is_running(it))
     }
 

@@ -3,6 +3,7 @@
 use seedbed_supervisor::Failure;
 use seedbed_supervisor::local::{Denial, Denied};
 
+use super::life::Transition;
 use super::{Pending, Phase, Progress, Simulation, Stop};
 use crate::harness::one_shot;
 use crate::harness::time::{self, SECOND, Time};
@@ -107,7 +108,7 @@ impl Simulation<'_> {
         // After a fault in its first boot, a server may no longer log the text of a fresh start.
         let machine = &mut self.machines[node];
         if self.aimer.has_struck()
-            && machine.process.is_some()
+            && machine.life.is_up()
             && machine.starts > 1
             && !std::mem::replace(&mut machine.has_logged_readiness, true)
         {
@@ -139,7 +140,6 @@ impl Simulation<'_> {
 
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
-        self.machines[node].is_asked_to_stop = false;
         let is_own = !failure.is_supervisor_limit();
         if matches!(definition.role, Role::Tasks) && is_own {
             return self.end_task(node, Some(failure));
@@ -178,7 +178,7 @@ impl Simulation<'_> {
                 return Err(self.violation(RECOVERS, node, &format!("has restarted, and {how}")));
             }
             OnExit::StayDown => {
-                self.machines[node].has_left = true;
+                self.machines[node].life.change(Transition::Leave);
                 self.kill(node);
             }
             OnExit::Restart => {
@@ -235,11 +235,13 @@ impl Simulation<'_> {
             .faults
             .iter()
             .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } if hit == node));
-        (self.machines[node].is_stopped, self.machines[node].may_stop_until) = (is_present, None);
+        self.machines[node].may_stop_until = None;
         self.require_undos(node);
         if self.are_undos_given_up() && self.awaits_undo(node) {
-            self.machines[node].has_left = true;
-        } else if !is_present {
+            self.machines[node].life.change(Transition::Leave);
+        } else if is_present {
+            self.machines[node].life.change(Transition::Stop);
+        } else {
             self.await_readiness(node);
             self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
         }

@@ -1,8 +1,8 @@
 //! What the beginning and the end of a fault do to a node.
 
-use seedbed_supervisor::local::LocalProcess;
 use seedbed_support::digest::digest_of;
 
+use super::life::{Life, Transition};
 use super::tasks::Purpose;
 use super::{Progress, Simulation, Stop};
 use crate::harness::time::{MILLISECOND, NANOSECONDS, Time};
@@ -58,7 +58,7 @@ impl Simulation<'_> {
 
     fn lose_power(&mut self, node: usize) -> Progress {
         (self.machines[node].interface, self.machines[node].boot) = (None, None);
-        self.machines[node].process.take().into_iter().for_each(LocalProcess::lose_power);
+        self.machines[node].life.change(Transition::LosePower);
         self.kill(node);
         let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
         let machine = &self.machines[node];
@@ -77,9 +77,11 @@ impl Simulation<'_> {
         let (fault, position) = (&self.cluster.tasks.faults[kind], self.positions);
         let machine = &mut self.machines[node];
         machine.may_stop_until = Some(Time::MAX);
-        if let Some((signal, process)) = fault.signal.as_ref().zip(machine.process.as_mut()) {
+        if let Some((signal, process)) = fault.signal.as_ref().zip(machine.life.process_mut()) {
             process.signal(signal);
-            machine.is_asked_to_stop |= ["SIGINT", "SIGQUIT", "SIGTERM"].contains(&signal.as_str());
+            if ["SIGINT", "SIGQUIT", "SIGTERM"].contains(&signal.as_str()) {
+                machine.life.change(Transition::AskToStop);
+            }
             self.run.hits.insert(position);
             self.wake_by(node, self.now);
         }
@@ -126,7 +128,8 @@ impl Simulation<'_> {
         let undo = self.cluster.tasks.faults[index].undo.get(node);
         let machine = &mut self.machines[node];
         machine.may_stop_until = Some(self.now + grace);
-        if std::mem::take(&mut machine.is_stopped) {
+        if let Life::Stopped = machine.life {
+            machine.life.change(Transition::Release);
             // A member that was removed may stop again until it has been added.
             machine.may_stop_until.take_if(|_| undo.is_none());
             self.start(node)?;
@@ -147,7 +150,9 @@ impl Simulation<'_> {
             _ => 0,
         });
         let offset = offsets.sum();
-        self.machines[node].process.iter_mut().for_each(|process| process.set_clock_offset(offset));
+        if let Some(process) = self.machines[node].life.process_mut() {
+            process.set_clock_offset(offset);
+        }
         self.wake_by(node, self.now);
     }
 }

@@ -1,4 +1,4 @@
-//! The life of a node: its starts, its steps, and its end.
+//! The machine of a node: its starts, its steps, and its end.
 
 use std::collections::VecDeque;
 use std::hash::Hash;
@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use seedbed_supervisor::Failure;
 use seedbed_supervisor::disk::Disk;
-use seedbed_supervisor::local::{Boot, Denial, Devices, LocalProcess, Namespace};
+use seedbed_supervisor::local::{Boot, Denial, Devices, Namespace};
 use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
 
+use super::life::{Life, Transition};
 use super::logs::Order;
 use super::tasks::Job;
 use super::{Due, Pending, Phase, Progress, Simulation, Stop, Test};
@@ -44,9 +45,8 @@ const RECORDED_BYTES_MAX: usize = 200_000_000;
 
 /// The simulated machine of one node: its process, its devices, and the state of its life cycle.
 pub struct Machine {
-    /// The node's process; `None` while the node is down. This field comes first, so that the
-    /// process is dropped before the devices.
-    pub process: Option<LocalProcess>,
+    /// This field comes first, so that the node's process is dropped before its devices.
+    pub life: Life,
     /// The network interface; `None` before the first start, and while the machine has no power.
     pub interface: Option<Interface>,
     /// The machine's latest boot; `None` while it has no power.
@@ -60,8 +60,6 @@ pub struct Machine {
     pub starts: u64,
     /// When the node's process was last started.
     pub started: Time,
-    /// Whether the node's first start has been scheduled.
-    pub is_scheduled: bool,
     /// The time of the last denial before the node has got ready or printed an event, in the
     /// supervisor's nanoseconds.
     pub last_harmless_denial: Option<u64>,
@@ -69,15 +67,8 @@ pub struct Machine {
     pub is_reached: bool,
     /// The time up to which a fault of the user explains a clean exit of the server.
     pub may_stop_until: Option<Time>,
-    /// Whether a fault of the user has stopped the server, which stays down until the fault ends.
-    pub is_stopped: bool,
     /// The tasks that the machine is to run, of which the first one is running.
     pub jobs: VecDeque<Job>,
-    /// Whether a fault of the user has sent the running process SIGINT, SIGQUIT or SIGTERM. A
-    /// report names the server if that process still runs at the end.
-    pub is_asked_to_stop: bool,
-    /// Whether the node has exited for good.
-    pub has_left: bool,
     /// Whether the server has been ready at any time in the run.
     pub has_been_ready: bool,
     /// Whether the server has logged the text of its `ready` at any time in the run.
@@ -146,7 +137,7 @@ impl Machine {
             assertions,
             has_closure_begun: false,
             batches_until: 0,
-            process: None,
+            life: Life::Unscheduled,
             interface: None,
             boot: Some(boot),
             disk,
@@ -154,14 +145,10 @@ impl Machine {
             folder,
             starts: 0,
             started: 0,
-            is_scheduled: false,
             last_harmless_denial: None,
             is_reached: false,
             may_stop_until: None,
-            is_stopped: false,
             jobs: VecDeque::new(),
-            is_asked_to_stop: false,
-            has_left: false,
             has_been_ready: false,
             has_logged_readiness: false,
             ready_timeout: None,
@@ -171,6 +158,13 @@ impl Machine {
             unsupported_call: None,
             denials: Vec::new(),
         })
+    }
+
+    /// Asserts what holds between any two events.
+    pub fn assert_invariants(&self) {
+        let has_power = self.interface.is_some() && self.boot.is_some();
+        assert!(has_power || !self.life.is_up(), "a machine without power has no process");
+        assert!(self.life.is_up() || self.wake.is_none(), "a node that is down has no wake-up");
     }
 }
 
@@ -185,7 +179,7 @@ impl Simulation<'_> {
         }
         let is_next = |node: &usize| {
             let server = self.cluster.nodes[*node].server();
-            !self.machines[*node].is_scheduled
+            !self.machines[*node].life.is_scheduled()
                 && server.is_some_and(|it| it.after.iter().all(is_ready))
         };
         for node in Vec::from_iter(servers.filter(is_next)) {
@@ -195,7 +189,7 @@ impl Simulation<'_> {
     }
 
     pub(super) fn schedule_first_start(&mut self, node: usize) {
-        self.machines[node].is_scheduled = true;
+        self.machines[node].life.change(Transition::Schedule);
         let delay = Random::new(self.plan.seed, ("start", node as u64)).below(START_SPAN);
         self.schedule(self.now + delay, Pending::Start { node });
     }
@@ -205,7 +199,7 @@ impl Simulation<'_> {
     }
 
     pub(super) fn is_running(&self, node: usize) -> bool {
-        self.machines[node].process.is_some() && !self.has(&Fault::Pause(node))
+        self.machines[node].life.is_up() && !self.has(&Fault::Pause(node))
     }
 
     /// Whether threads lag and syncs are slow at random. In one round, only the plan's preemptions
@@ -220,7 +214,7 @@ impl Simulation<'_> {
 
     /// Starts a node, as far as its faults allow.
     pub(super) fn start(&mut self, node: usize) -> Progress {
-        if !self.machines[node].is_scheduled || self.has(&Fault::PowerLoss(node)) {
+        if !self.machines[node].life.is_scheduled() || self.has(&Fault::PowerLoss(node)) {
             return Ok(());
         }
         let (is_crashed, has_jitter) = (self.has(&Fault::Crash(node)), self.has_jitter());
@@ -230,7 +224,7 @@ impl Simulation<'_> {
         let reboot =
             || draw_boot(self.test, Random::new(seed, "boot"), UPTIME_AFTER_REBOOT, self.now);
         let boot = *machine.boot.get_or_insert_with(reboot);
-        if is_crashed || machine.process.is_some() || machine.has_left || machine.is_stopped {
+        if is_crashed || !matches!(machine.life, Life::Down) {
             return Ok(());
         }
         let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
@@ -252,7 +246,8 @@ impl Simulation<'_> {
         let unusable = |error| Stop::of_start(&definition.name, &error);
         machine.assertions.iter_mut().try_for_each(assertions::Output::clear).map_err(unusable)?;
         machine.has_closure_begun = false;
-        machine.process = Some(self.tracer.spawn_with(&launch, devices).map_err(unusable)?);
+        let process = self.tracer.spawn_with(&launch, devices).map_err(unusable)?;
+        machine.life.change(Transition::Start(Box::new(process)));
         machine.starts += 1;
         (machine.started, machine.is_reached, machine.last_harmless_denial) =
             (self.now, false, None);
@@ -275,12 +270,14 @@ impl Simulation<'_> {
         let machine = &mut self.machines[node];
         let last_denial = machine.denials.last().map(|denial| denial.time);
         machine.last_harmless_denial = machine.last_harmless_denial.max(last_denial);
-        machine.process.iter_mut().for_each(|it| it.set_cpu_max(self.test.limits.of_step(false)));
+        if let Some(process) = machine.life.process_mut() {
+            process.set_cpu_max(self.test.limits.of_step(false));
+        }
     }
 
     /// Kills a node's processes. The node's machine closes their sockets, if it still has power.
     pub(super) fn kill(&mut self, node: usize) {
-        (self.machines[node].process, self.machines[node].is_asked_to_stop) = (None, false);
+        self.machines[node].life.change(Transition::Kill);
         let (wake, timeout) =
             (self.machines[node].wake.take(), self.machines[node].ready_timeout.take());
         self.queue.cancel(wake);
@@ -322,7 +319,9 @@ impl Simulation<'_> {
         self.aimer.begin_step(self.now, self.may_strike(node));
         let machine = &mut self.machines[node];
         machine.wake = None;
-        let Some(process) = machine.process.as_mut().filter(|_| is_running) else { return Ok(()) };
+        let Some(process) = machine.life.process_mut().filter(|_| is_running) else {
+            return Ok(());
+        };
         let coverage = self.coverage.get_mut(&self.cluster.nodes[node].group);
         let output = match coverage.filter(|_| self.cluster.preempted_nodes().contains(&node)) {
             Some(coverage) => {
@@ -351,12 +350,13 @@ impl Simulation<'_> {
         self.take_assertions(node)?;
         self.take_stdout(node, &output.stdout, &order)?;
         if let Some(failure @ Failure::Unsupervised(_)) = &output.failure {
+            self.machines[node].life.change(Transition::Kill);
             return self.note_exit(node, failure);
         } else if let Some(strike) = last {
             // What the node has sent before its point is on its way.
             self.serve_interface(node, None);
             return self.begin_aimed_fault(node, strike);
-        } else if self.machines[node].process.is_none() {
+        } else if !self.machines[node].life.is_up() {
             return Ok(());
         } else if let Some(failure) =
             output.failure.as_ref().filter(|it| self.may_give_up(node, it))

@@ -16,7 +16,9 @@ impl Simulation<'_> {
         let PlannedPreemption { node, preemption, .. } = &self.plan.preemptions[index];
         let machine = &mut self.machines[*node];
         machine.batches_until = self.now + BATCHING;
-        machine.process.iter_mut().for_each(|process| process.preempt(preemption.clone()));
+        if let Some(process) = machine.life.process_mut() {
+            process.preempt(preemption.clone());
+        }
     }
 
     /// Records the preemptions among the `switches` of a step of `node`.

@@ -20,7 +20,7 @@ pub fn take_stacks(test: &Test, commands: &Commands, trace: &Trace) -> Option<St
         let stop = simulation.run_to_end().err();
         let mut stacks = Stacks::recorded_by(simulation.tracer);
         if hangs {
-            let processes = simulation.machines.iter().map(|machine| machine.process.as_ref());
+            let processes = simulation.machines.iter().map(|machine| machine.life.process());
             let threads = waiting_threads(&Vec::from_iter(processes)).into_iter();
             stacks.threads = threads.map(|(node, thread)| Waiter::new(node, thread)).collect();
         }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::Failure;
 
+use super::life::Transition;
 use super::{Due, Pending, Progress, Simulation};
 use crate::harness::time::{self, SECOND, Time};
 use crate::servers::faults::{Fault, LeaderFault};
@@ -106,7 +107,7 @@ impl Simulation<'_> {
         let Some(job) = job.filter(|job| job.timeout.is_none()) else { return Ok(()) };
         let deadline = self.now + self.cluster.tasks.all[job.task.0].timeout;
         job.timeout = Some(self.queue.schedule(deadline, Pending::TaskTimeout { node }));
-        self.machines[node].is_scheduled = true;
+        self.machines[node].life.change(Transition::Schedule);
         self.start(node)
     }
 
