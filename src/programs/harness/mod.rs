@@ -20,7 +20,7 @@
 //! |---|---|
 //! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
 //! | `one_shot` | a command that runs to its exit |
-//! | `topology`, `settings`, `limits` | the options of a test |
+//! | `front_end`, `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
 //! | `nemesis`, `transactions`, `strategies`, `preemptions`, `points`, `aim` | what a seed draws |
 //! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
@@ -32,6 +32,7 @@
 pub mod aim;
 pub mod campaign;
 mod delta;
+pub mod front_end;
 #[cfg(feature = "judge")]
 pub mod judges;
 #[cfg(feature = "cli")]

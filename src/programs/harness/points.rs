@@ -7,8 +7,10 @@ use seedbed_supervisor::point::{CallKind, Point};
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
+use super::front_end::{FrontEnd, Setting};
+
 /// The setting that names the points at which no fault strikes.
-pub const SPARED_POINTS: &str = "spared-points";
+pub const SPARED_POINTS: &str = Setting::SparedPoints.key();
 
 /// The most distinct points that the totals of a test have.
 const COUNTED_MAX: usize = 10_000;
@@ -274,10 +276,10 @@ impl Pattern {
     }
 
     /// Parses all items of `spared-points`.
-    pub fn parse_all(items: &[String]) -> Result<Vec<Pattern>, String> {
+    pub fn parse_all(items: &[String], front_end: FrontEnd) -> Result<Vec<Pattern>, String> {
         let parse = |item: &String| Pattern::parse(item);
         let patterns: Result<_, _> = items.iter().map(parse).collect();
-        patterns.map_err(|why| format!("`{SPARED_POINTS}`: {why}"))
+        patterns.map_err(|why| format!("`{}`: {why}", front_end.name(Setting::SparedPoints)))
     }
 
     /// Whether the pattern matches every point.

@@ -8,6 +8,7 @@ use seedbed_support::progress::Progress;
 use serde_json::{Value, json};
 
 use super::campaign::{self, Campaign};
+use super::front_end::FrontEnd;
 use super::show::{Files, Selection, Show, Text, explanation};
 use super::shrink::{Budget, Shrinking, shrink};
 use super::summary::{Digests, Summary};
@@ -30,9 +31,12 @@ pub struct Report<'a, T: Show> {
 pub fn notes_on<T: Show>(summary: &Summary<T>) -> Vec<String> {
     let mut notes = T::warnings(summary);
     if let Some(difference) = &summary.totals.difference {
+        let advice = match summary.settings.front_end {
+            FrontEnd::CommandLine => ". `--repeat 1` skips this comparison",
+            FrontEnd::Builder => "",
+        };
         notes.push(format!(
-            "seed {} is nondeterministic. The usual causes are {}. `--repeat 1` skips this \
-             comparison",
+            "seed {} is nondeterministic. The usual causes are {}{advice}",
             summary.totals.seeds.end.saturating_sub(1),
             T::CAUSES_OF_DIFFERENCE
         ));

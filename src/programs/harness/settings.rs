@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
+use super::front_end::{FrontEnd, Setting};
 use super::points::Pattern;
 use super::time::{MILLISECOND, SECOND, Time};
 use super::topology::Topology;
@@ -72,6 +73,15 @@ impl Nemesis {
         Nemesis::Command,
         Nemesis::DiskError,
     ];
+
+    /// What a user of `front_end` writes to ask for this kind of fault.
+    pub fn request(self, front_end: FrontEnd) -> String {
+        match (front_end, self) {
+            (FrontEnd::CommandLine, _) => format!("--nemesis {}", name_of(&self)),
+            (FrontEnd::Builder, Nemesis::Command) => front_end.name(Setting::CustomFault).into(),
+            (FrontEnd::Builder, _) => format!("Fault::{self:?}"),
+        }
+    }
 
     /// Whether the fault kills a node's process when it begins.
     pub fn kills(self) -> bool {
@@ -255,6 +265,10 @@ pub struct Settings {
     #[cfg_attr(feature = "cli", arg(skip = RulesMarker::Current))]
     #[serde(default)]
     pub rules: RulesMarker,
+    /// Where the settings were given, which decides how messages name them.
+    #[cfg_attr(feature = "cli", arg(skip))]
+    #[serde(skip)]
+    pub front_end: FrontEnd,
 }
 
 #[cfg(feature = "cli")]
@@ -313,6 +327,7 @@ impl Default for Settings {
             max_txn_length: positive(4),
             max_writes_per_key: positive(16),
             rules: RulesMarker::Current,
+            front_end: FrontEnd::CommandLine,
         }
     }
 }
@@ -322,16 +337,20 @@ impl Settings {
     pub fn validate(&self) -> Result<(), String> {
         require("`--node-count`", self.node_count, 1..=NODES_MAX)?;
         require("`--concurrency`", self.clients(), 1..=CLIENTS_MAX)?;
-        require("`--time-limit`", self.time_limit, 0.001..=SECONDS_MAX)?;
-        require("`--rate`", self.rate, 0.0..=100_000.0)?;
-        require("`--rate` times `--time-limit`", self.rate * self.time_limit, 0.0..=CALLS_MAX)?;
-        require("`--nemesis-interval`", self.nemesis_interval, 0.01..=SECONDS_MAX)?;
-        require("`--availability`", self.availability, 0.0..=1.0)?;
+        let name = |setting| format!("`{}`", self.front_end.name(setting));
+        let (rate, duration) = (name(Setting::Rate), name(Setting::Duration));
+        require(&duration, self.time_limit, 0.001..=SECONDS_MAX)?;
+        require(&rate, self.rate, 0.0..=100_000.0)?;
+        require(&format!("{rate} times {duration}"), self.rate * self.time_limit, 0.0..=CALLS_MAX)?;
+        require(&name(Setting::FaultInterval), self.nemesis_interval, 0.01..=SECONDS_MAX)?;
+        require(&name(Setting::Availability), self.availability, 0.0..=1.0)?;
         if !self.partition_kinds.is_empty() && !self.nemesis.contains(&Nemesis::Partition) {
-            return Err("`--partition-kinds` has no effect without `--nemesis partition`".into());
+            let (kinds, fault) =
+                (name(Setting::PartitionKinds), Nemesis::Partition.request(self.front_end));
+            return Err(format!("{kinds} has no effect without `{fault}`"));
         }
         self.validate_targets()?;
-        Pattern::parse_all(&self.spared_points)?;
+        Pattern::parse_all(&self.spared_points, self.front_end)?;
         #[cfg(feature = "judge")]
         self.validate_models()?;
         Ok(())
@@ -352,18 +371,23 @@ impl Settings {
     }
 
     fn validate_targets(&self) -> Result<(), String> {
+        let name = self.front_end.name(Setting::FaultTargets);
         if !self.nemesis_targets.is_empty() && !self.stops_nodes() {
-            let faults = "`--nemesis crash`, `power-loss` or `pause`";
-            return Err(format!("`--nemesis-targets` has no effect without {faults}"));
+            let crash = Nemesis::Crash.request(self.front_end);
+            return Err(format!(
+                "`{name}` has no effect without `{crash}`, a power loss or a pause"
+            ));
         }
-        match self.nemesis_targets.iter().find(|target| target.size(self.node_count) == 0) {
-            Some(target) => Err(format!(
-                "`--nemesis-targets {}` hits no node: it needs more than {}",
-                name_of(target),
-                counted(self.node_count, "node")
-            )),
-            None => Ok(()),
-        }
+        let Some(target) = self.nemesis_targets.iter().find(|it| it.size(self.node_count) == 0)
+        else {
+            return Ok(());
+        };
+        let request = match self.front_end {
+            FrontEnd::CommandLine => format!("{name} {}", name_of(target)),
+            FrontEnd::Builder => format!("Target::{target:?}"),
+        };
+        let nodes = counted(self.node_count, "node");
+        Err(format!("`{request}` hits no node: it needs more than {nodes}"))
     }
 
     /// Whether nodes crash, lose power or pause.

@@ -14,6 +14,7 @@ use seedbed_support::progress::Progress;
 use serde::Serialize;
 
 use super::delta::{self, Attempt};
+use super::front_end::FrontEnd;
 use super::plan::{Period, Plan};
 use super::test::{Test, Trace};
 use super::time::{self, MILLISECOND, Time};
@@ -87,6 +88,8 @@ pub struct Shrinking {
     pub tried: u64,
     /// Whether the budget ran out, or Ctrl-C was pressed.
     pub gave_up: bool,
+    #[serde(skip)]
+    front_end: FrontEnd,
 }
 
 /// The line of a report that sums up shrinking. A plan with fewer calls may have a longer run, and
@@ -106,7 +109,11 @@ impl Display for Shrinking {
         if !grown.is_empty() {
             write!(f, ", but grown from {}", grown.join(", "))?;
         }
-        let end = if self.gave_up { ", and stopped early: `shrink` goes on from here" } else { "" };
+        let end = match self.front_end {
+            _ if !self.gave_up => "",
+            FrontEnd::CommandLine => ", and stopped early: `shrink` goes on from here",
+            FrontEnd::Builder => ", and stopped early",
+        };
         write!(f, "; tried {}{end}", counted(self.tried, "run"))
     }
 }
@@ -137,7 +144,13 @@ pub fn shrink<T: Shrink>(
     let mut shrinker = Shrinker { test, programs, best: trace, budget, tried: 0 };
     T::run_passes(&mut shrinker);
     let (tried, gave_up) = (shrinker.tried, !shrinker.has_budget());
-    Ok(Shrinking { before, after: T::size(trace), tried, gave_up })
+    Ok(Shrinking {
+        before,
+        after: T::size(trace),
+        tried,
+        gave_up,
+        front_end: test.settings().front_end,
+    })
 }
 
 fn why_unshrinkable<T: Test>(test: &T, trace: &Trace<T>) -> Option<&'static str> {

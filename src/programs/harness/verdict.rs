@@ -6,6 +6,9 @@ use std::io;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::front_end::Setting;
+use super::settings::Settings;
+
 /// The property that no node exits by itself.
 pub const STAYS_UP: &str = "nodes keep running";
 /// The property that no node exceeds its limits of CPU time, memory and output.
@@ -190,15 +193,15 @@ impl Verdict {
     }
 }
 
-/// The violation of [`AVAILABILITY`], if less than the share `required` of the outcomes is `Ok`.
+/// The violation of [`AVAILABILITY`], if fewer outcomes are `Ok` than `settings` require.
 /// `noun` is the plural by which the message names the calls.
-pub fn unavailability(outcomes: &[Outcome], required: f64, noun: &str) -> Option<Violation> {
+pub fn unavailability(outcomes: &[Outcome], settings: &Settings, noun: &str) -> Option<Violation> {
+    let (required, name) = (settings.availability, settings.front_end.name(Setting::Availability));
     let first = outcomes.iter().position(|outcome| *outcome != Outcome::Ok)?;
     let succeeded = outcomes.iter().filter(|outcome| **outcome == Outcome::Ok).count();
     let all = outcomes.len();
     (succeeded as f64 / (all as f64) < required).then(|| {
-        let reason =
-            format!("{succeeded} of {all} {noun} succeed, but `--availability` is {required}.");
+        let reason = format!("{succeeded} of {all} {noun} succeed, but `{name}` is {required}.");
         Violation::new(AVAILABILITY, reason, Some(first))
     })
 }

@@ -174,7 +174,8 @@ impl Plan {
             settings: settings.clone(),
             seed: self.seed,
             nodes: (0..self.nodes).collect(),
-            spared: Pattern::parse_all(&settings.spared_points).unwrap_or_default(),
+            spared: Pattern::parse_all(&settings.spared_points, settings.front_end)
+                .unwrap_or_default(),
             duration: self.duration,
             call_times: self.calls.iter().map(|call| call.time).collect(),
             random_faults: self

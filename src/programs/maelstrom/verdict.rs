@@ -41,7 +41,7 @@ pub fn of(settings: &Settings, run: &Run, stop: Option<Stop>) -> Result<Verdict,
         Some(Stop::Unusable(reason)) => return Err(reason),
     };
     let outcomes = Vec::from_iter(run.workload_calls().iter().map(Call::outcome));
-    let unavailable = unavailability(&outcomes, settings.availability, "requests");
+    let unavailable = unavailability(&outcomes, settings, "requests");
     Ok(unavailable.filter(|_| verdict.violation().is_none()).map_or(verdict, Verdict::Violated))
 }
 

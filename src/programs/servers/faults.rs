@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::Cluster;
 use super::targets::Link;
+use crate::harness::front_end::Setting;
 use crate::harness::nemesis;
 use crate::harness::plan::PlannedFault;
 use crate::harness::random::Random;
@@ -254,21 +255,23 @@ fn part(settings: &Settings, of_network: bool, count: usize) -> Settings {
 
 /// Refuses invalid settings, and faults that have no target in the cluster.
 pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
-    let targets = &cluster.targets;
+    let (targets, front_end) = (&cluster.targets, cluster.front_end);
     let of_nodes = part(settings, false, targets.nodes.len().max(1));
     if let Some(kind) = of_nodes.nemesis.first().filter(|_| targets.nodes.is_empty()) {
-        return Err(format!("`--nemesis {}` hits no node: all are spared", name_of(kind)));
+        return Err(format!("`{}` hits no node: all are spared", kind.request(front_end)));
     }
     if settings.nemesis.contains(&Nemesis::Command) {
         if cluster.tasks.faults.is_empty() {
             return Err("`--nemesis command` needs a `[[fault]]` in the cluster file".into());
         } else if !targets.nodes.iter().any(|node| cluster.servers().contains(node)) {
-            return Err("`--nemesis command` hits no server: all are spared".into());
+            let request = Nemesis::Command.request(front_end);
+            return Err(format!("`{request}` hits no server: all are spared"));
         }
     }
     let restarts = settings.nemesis.iter().any(|kind| kind.kills());
     if targets.crash_stop.iter().any(|node| !restarts || !targets.nodes.contains(node)) {
-        return Err("`crash-stop` has no effect on a node that never crashes".into());
+        let name = front_end.name(Setting::CrashStop);
+        return Err(format!("`{name}` has no effect on a node that never crashes"));
     }
     Settings { node_count: of_nodes.node_count, ..settings.clone() }.validate()
 }

@@ -1,16 +1,17 @@
-//! The syntax of a cluster file.
+//! The definition of a cluster. A cluster file is parsed into it, and the builder of
+//! `seedbed-cluster` fills it directly.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use toml::Value;
 
 use crate::harness::settings::SECONDS_MAX;
 use crate::harness::time::{self, Time};
 
 /// The contents of a cluster file, as they are written.
-#[derive(Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct File {
     /// The type of object that the cluster implements, as `seedbed judge --object` names it.
@@ -23,52 +24,52 @@ pub struct File {
     /// The seconds from the end of the load and of all faults to the final calls.
     pub recovery: Option<f64>,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_stay_unavailable: bool,
     /// The seconds for which a final call is repeated, and in which a step must end.
     pub step_timeout: Option<f64>,
     /// Whether nodes see several processors, and the threads of servers are preempted.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preemptions: bool,
     /// The seconds for which a preempted thread may stand still.
     pub starvation: Option<f64>,
     /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
     /// given.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub latencies: Vec<u16>,
     /// The messages of the assertions that must each hold in some run.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub required_assertions: Vec<String>,
     #[serde(default)]
     pub file_system: FileSystem,
     /// Defaults for the options of `test`.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub options: BTreeMap<String, Value>,
     /// The file's own placeholders with their values, which `--set` may change.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub parameters: BTreeMap<String, Value>,
     /// The environment variables of all nodes.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub environment: BTreeMap<String, Value>,
     /// The settings that choose the nodes and links which faults may hit, such as `spared-nodes`.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<String, Vec<String>>,
     /// The tables `[[server]]`.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub server: Vec<Group>,
     /// The tables `[[client]]`.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client: Vec<Group>,
     /// The command that runs when all servers are ready, and before the load.
     pub before_load: Option<BeforeLoad>,
     pub leader: Option<Leader>,
     /// The tables `[[fault]]`.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fault: Vec<UserFault>,
 }
 
 /// The table `[before-load]`.
-#[derive(Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { command = \"./join\" }")]
 pub struct BeforeLoad {
     pub command: Command,
@@ -77,7 +78,7 @@ pub struct BeforeLoad {
 }
 
 /// The table `[leader]`: how the leader is found, and how many faults are aimed at it.
-#[derive(Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { log = \"became leader\" }")]
 pub struct Leader {
     /// A text that a server logs when it becomes the leader.
@@ -91,7 +92,7 @@ pub struct Leader {
 }
 
 /// A table `[[fault]]`: a fault that the user defines, and that hits one server.
-#[derive(Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UserFault {
     pub name: String,
@@ -106,7 +107,7 @@ pub struct UserFault {
 }
 
 /// The model of a file system, which decides what a power loss may undo.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 pub enum FileSystem {
@@ -118,7 +119,7 @@ pub enum FileSystem {
 }
 
 /// A table `[[server]]` or `[[client]]`: nodes that run the same command.
-#[derive(Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Group {
     pub names: Vec<String>,
@@ -127,9 +128,9 @@ pub struct Group {
     /// result.
     pub setup: Option<Command>,
     /// The text of each file that a node's folder has at the start, by its path in that folder.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub environment: BTreeMap<String, Value>,
     /// For each of `names`, the node's address. By default, addresses count from 10.0.0.1.
     pub addresses: Option<Vec<Ipv4Addr>>,
@@ -141,21 +142,32 @@ pub struct Group {
     pub on_exit: Option<OnExit>,
     /// Whether the clients of this group choose their own calls, and print their history.
     pub own_history: Option<bool>,
-    /// Whether the command runs a closure of `seedbed-cluster`, which writes this key.
-    #[serde(default)]
+    /// Whether the command runs a closure. Only the traces of older releases have this key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub closure: bool,
 }
 
 /// The command of a node: a line that is split as a shell would, or a list of words.
-#[derive(Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(untagged, expecting = "a command must be a string, or a list of strings")]
 pub enum Command {
     Line(String),
     Words(Vec<String>),
+    /// The words that start a test program, and the variables that make it run one of its closures.
+    Closure {
+        closure: Vec<String>,
+        environment: BTreeMap<String, String>,
+    },
+}
+
+impl Default for Command {
+    fn default() -> Command {
+        Command::Words(Vec::new())
+    }
 }
 
 /// The conditions under which a server is ready. All that are given must hold.
-#[derive(Clone, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { port = 6379 }")]
 pub struct Ready {
     /// A port at which the server listens.
@@ -167,7 +179,7 @@ pub struct Ready {
 }
 
 /// What follows if a server exits by itself.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnExit {
     #[default]
@@ -181,26 +193,18 @@ impl Command {
     pub fn words(&self) -> Result<Vec<String>, &'static str> {
         let words = match self {
             Command::Line(line) => shlex::split(line).ok_or("a quote in the command never ends")?,
-            Command::Words(words) => words.clone(),
+            Command::Words(words) | Command::Closure { closure: words, .. } => words.clone(),
         };
         if words.is_empty() { Err("the command is empty") } else { Ok(words) }
-    }
-
-    /// The words of a command that is to exit. Fails if its line seems to be written for a shell.
-    pub fn words_of_task(&self) -> Result<Vec<String>, String> {
-        let words = self.words()?;
-        let is_operator = |word: &&String| ["&&", "||", "|", ">", ">>"].contains(&word.as_str());
-        match words.iter().find(is_operator).filter(|_| matches!(self, Command::Line(_))) {
-            Some(it) => Err(format!(
-                "a command gets no shell, which `{it}` needs: write `sh -c '…'`. For a plain \
-                 argument, write a list of words"
-            )),
-            None => Ok(words),
-        }
     }
 }
 
 impl File {
+    /// The text of a cluster file with this definition.
+    pub fn text(&self) -> String {
+        toml::to_string(self).expect("a definition is plain data")
+    }
+
     pub fn parse(text: &str) -> Result<File, String> {
         // The strings of a file from Windows must not give a server other line ends.
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");

@@ -66,11 +66,11 @@ pub fn judges(cluster: &Cluster) -> Option<Judges<'_>> {
 pub fn validate(cluster: &Cluster) -> Result<(), String> {
     let Some(judges) = judges(cluster) else { return Ok(()) };
     if judges.models.contains(&"all") {
-        return Err(cluster.source.error("`model` must name what the system promises".into()));
+        return Err(cluster.error("`model` must name what the system promises".into()));
     }
     match judges.judgement(&History::default())? {
         Err(error @ (JudgeError::UnknownObject(..) | JudgeError::UnknownModel(..))) => {
-            Err(cluster.source.error(error.to_string()))
+            Err(cluster.error(error.to_string()))
         }
         _ => Ok(()),
     }

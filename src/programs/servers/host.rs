@@ -14,6 +14,7 @@ use seedbed_supervisor::{Launch, Rules};
 
 use super::assertions;
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
+use super::program::Program;
 use super::revision::Revision;
 use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
 use crate::harness::scratch;
@@ -89,7 +90,7 @@ fn find_program(cluster: &Cluster, node: &Node, name: &str) -> Result<Vec<String
         } else {
             format!("there is no program {name}")
         };
-        return Err(cluster.source.error(format!("{}: {reason}", node.name)));
+        return Err(cluster.error(format!("{}: {reason}", node.name)));
     };
     let starter = program.starts_with(CLUSTER_FOLDER).then(|| ENV.to_owned());
     Ok(starter.into_iter().chain([program.display().to_string()]).collect())
@@ -105,19 +106,21 @@ impl Commands {
         Ok(Commands { programs, prepared: None, covered: Default::default() })
     }
 
-    /// How to start `command`, one of those of `node`, in `folder` and under the rules of
+    /// How to start `program`, one of those of `node`, in `folder` and under the rules of
     /// `revision`.
     pub fn launch(
         &self,
         cluster: &Cluster,
-        (node, command): (usize, &[String]),
+        (node, program): (usize, &Program),
         folder: &Path,
         revision: Revision,
     ) -> Launch {
-        let program = &self.programs[&(node, command[0].clone())];
-        let mut launch = Launch::new(&program[0], folder);
-        launch.arguments = [&program[1..], &command[1..]].concat();
-        launch.environment = cluster.nodes[node].environment.clone().into_iter().collect();
+        let found = &self.programs[&(node, program.words[0].clone())];
+        let mut launch = Launch::new(&found[0], folder);
+        launch.arguments = [&found[1..], &program.words[1..]].concat();
+        let mut environment = cluster.nodes[node].environment.clone();
+        environment.extend(program.environment.clone());
+        launch.environment = environment.into_iter().collect();
         if revision >= Revision::Recovery {
             launch.environment.push((assertions::VARIABLE.into(), assertions::PATH.into()));
         }

@@ -12,6 +12,7 @@ use super::Trace;
 use super::cluster::Cluster;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
 use crate::harness::aim;
+use crate::harness::front_end::FrontEnd;
 use crate::harness::show::Selection;
 use crate::harness::stacks::Stack;
 use crate::harness::switches;
@@ -224,7 +225,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     lines.extend(run.stacks.advice().map(|advice| format!("  {advice}")));
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");
-        let how = if cluster.has_closures() { "a replay" } else { "`--full`" };
+        let how = if cluster.front_end == FrontEnd::Builder { "a replay" } else { "`--full`" };
         lines.push(format!("  {how} lists {omitted}, and the logs"));
     }
     lines

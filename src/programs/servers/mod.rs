@@ -36,7 +36,8 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `file`, `template`, `targets`, `overrides`, `tasks`, `cluster` | the cluster file |
+//! | `file`, `template`, `targets`, `overrides` | the definition of a cluster |
+//! | `program`, `tasks`, `nodes`, `cluster` | that definition, once it is checked |
 //! | `revision`, `workload`, `faults`, `plan` | what a seed draws |
 //! | `closures`, `assertions` | what the nodes' own code reports |
 //! | `host`, `setup` | the programs and their folders |
@@ -55,9 +56,11 @@ pub mod file;
 mod history;
 mod host;
 mod listing;
+mod nodes;
 pub mod overrides;
 pub mod page;
 mod plan;
+mod program;
 mod recovery;
 mod revision;
 mod run;
@@ -112,7 +115,7 @@ impl Test {
     /// Creates the test of a cluster. Fails if the cluster's object has no workload, if the
     /// settings are invalid, or if a requested fault has no target.
     pub fn new(cluster: Cluster, settings: Settings, limits: Limits) -> Result<Test, String> {
-        let workload = Workload::of(&cluster).map_err(|reason| cluster.source.error(reason))?;
+        let workload = Workload::of(&cluster).map_err(|reason| cluster.error(reason))?;
         faults::validate(&cluster, &settings)?;
         Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload, origin: None })
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster::{Cluster, Role};
 use super::run::{Call, Run};
+use crate::harness::front_end::Setting;
 use crate::harness::time::{self, MILLISECOND, SECOND, Time};
 use crate::harness::verdict::{Outcome, Violation};
 
@@ -135,9 +136,10 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     let closing = &run.calls[run.closing_calls(cluster)..];
     let mut latest = closing.iter().rev().filter(is_own_success);
     let is_stale = !last.writes() && latest.next().is_some_and(|call| !call.writes());
-    let mut advice = " If it need not recover, set `may-stay-unavailable`.";
+    let setting = cluster.front_end.name(Setting::MayStayUnavailable);
+    let mut advice = format!(" If it need not recover, set `{setting}`.");
     let failure = if let Some(write) = latest.find(|call| is_stale && call.writes()) {
-        advice = " Otherwise it has lost that write.";
+        advice = " Otherwise it has lost that write.".to_owned();
         let time = time::shown(write.last_time());
         format!("The final write of {client} succeeds at {time}, but no later read shows it")
     } else if run.calls[outage.call..].iter().any(|call| is_own_success(&call)) {

@@ -14,6 +14,7 @@ use seedbed_support::digest::digest_of;
 
 use super::cluster::Cluster;
 use super::host::{self, Commands, Prepared};
+use super::program::Program;
 use super::revision::Revision;
 use crate::harness::limits::Limits;
 use crate::harness::one_shot::{Ending, GO_ON, Patience, run_to_exit};
@@ -41,9 +42,9 @@ pub fn run_all(
         let outside = OutsideFiles::new(folder);
         let setup = Setup { cluster, commands, limits, tracer, folder, outside };
         for (index, node) in cluster.nodes.iter().enumerate() {
-            let Some(command) = &node.setup else { continue };
+            let Some(program) = &node.setup else { continue };
             let sentence = |rest| format!("the setup of {} {rest}", node.name);
-            let ending = setup.run(index, command, &mut prepared.inputs).map_err(sentence)?;
+            let ending = setup.run(index, program, &mut prepared.inputs).map_err(sentence)?;
             if let Some(Failure::Unsupervised(_)) = ending.failure {
                 prepared.supervisor_failure = Some(sentence(ending.clause()));
                 break;
@@ -71,12 +72,12 @@ struct Setup<'a> {
 }
 
 impl Setup<'_> {
-    /// Runs the setup `command` of the node `index`, and adds the files that it loads to `inputs`.
+    /// Runs the setup `program` of the node `index`, and adds the files that it loads to `inputs`.
     /// The error completes a sentence about the setup.
     fn run(
         &self,
         index: usize,
-        command: &[String],
+        program: &Program,
         inputs: &mut BTreeSet<PathBuf>,
     ) -> Result<Ending, String> {
         let (node, cannot_start) =
@@ -85,7 +86,7 @@ impl Setup<'_> {
             host::prepare(self.cluster, node, (self.folder, None), Revision::LATEST)
                 .map_err(cannot_start)?;
         let mut launch =
-            self.commands.launch(self.cluster, (index, command), &folder, Revision::LATEST);
+            self.commands.launch(self.cluster, (index, program), &folder, Revision::LATEST);
         launch.seed = digest_of(&("setup", index as u64));
         (launch.memory_max, launch.cpu_max) = (self.limits.memory_max, self.limits.of_step(true));
         let interface = Interface::new(node.address, launch.seed);

@@ -12,6 +12,7 @@ use super::host::{self, Commands};
 use super::run::Event;
 use super::{Test, Trace};
 use crate::harness::aim::NO_DISK_ERROR;
+use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::limits::Limits;
 use crate::harness::settings::{Nemesis, Settings, name_of};
 use crate::harness::shard::Divide;
@@ -65,7 +66,7 @@ impl ByNode {
     }
 
     /// One note for each node, which begins with what `clause` says about it.
-    fn notes(&self, clause: fn(&str) -> String) -> impl Iterator<Item = String> {
+    fn notes(&self, clause: impl Fn(&str) -> String) -> impl Iterator<Item = String> {
         self.0.iter().map(move |(name, Occurrences { runs, seed })| {
             format!("{} in {}, first for seed {seed}", clause(name), counted(*runs, "run"))
         })
@@ -239,13 +240,13 @@ impl Summarize for Test {
     fn settings_line(Summary { subject, settings, .. }: &Summary) -> String {
         let Settings { time_limit, rate, nemesis, .. } = settings;
         let mut words = subject.set.clone();
-        words.push(format!("time-limit={time_limit} rate={rate}"));
+        let (duration, key) = match settings.front_end {
+            FrontEnd::CommandLine => ("time-limit", "nemesis"),
+            FrontEnd::Builder => ("duration", "faults"),
+        };
+        words.push(format!("{duration}={time_limit} rate={rate}"));
         let faults = Vec::from_iter(nemesis.iter().map(name_of)).join(",");
-        words.push(if faults.is_empty() {
-            "no faults".into()
-        } else {
-            format!("nemesis={faults}")
-        });
+        words.push(if faults.is_empty() { "no faults".into() } else { format!("{key}={faults}") });
         words.join(" ")
     }
 
@@ -258,19 +259,25 @@ impl Summarize for Test {
             };
             return Some(Verdict::vacuous(Skip::AssertionNeverHolds, reason));
         }
+        let name = |setting| settings.front_end.name(setting);
         let reason = match settings.nemesis.iter().find(|kind| !totals.has_tested(**kind)) {
-            _ if subject.has_leader && totals.statistics.aimed == 0 => {
-                "no fault hits the leader: `[leader]` has found none, or only spared ones"
-                    .to_owned()
-            }
-            Some(Nemesis::Command) => {
-                "no `[[fault]]` is tested: none exits with 0 before a call that succeeds".to_owned()
-            }
+            _ if subject.has_leader && totals.statistics.aimed == 0 => format!(
+                "no fault hits the leader: `{}` has found none, or only spared ones",
+                name(Setting::Leader)
+            ),
+            Some(Nemesis::Command) => format!(
+                "no `{}` is tested: none exits with 0 before a call that succeeds",
+                name(Setting::CustomFault)
+            ),
             Some(Nemesis::DiskError) => NO_DISK_ERROR.to_owned(),
             kind => format!(
-                "no {} is tested: none hits a node or a packet before a call that succeeds. Only \
-                 `faulty-links` or `beside` exposes the link of a client",
-                name_of(kind?)
+                "no {} is tested: none hits a node or a packet before a call that succeeds{}",
+                name_of(kind?),
+                match settings.front_end {
+                    FrontEnd::CommandLine =>
+                        ". Only `faulty-links` or `beside` exposes the link of a client",
+                    FrontEnd::Builder => "",
+                }
             ),
         };
         Some(Verdict::vacuous(Skip::FaultNeverHappens, reason))
@@ -311,7 +318,11 @@ impl Summarize for Test {
             ));
         }
         notes.extend(counts.exited.notes(|name| format!("{name} has exited")));
-        notes.extend(counts.stopped.notes(|name| format!("{name} has stopped for a `[[fault]]`")));
+        let cause = match summary.settings.front_end {
+            FrontEnd::CommandLine => "for a `[[fault]]`",
+            FrontEnd::Builder => "on request",
+        };
+        notes.extend(counts.stopped.notes(|name| format!("{name} has stopped {cause}")));
         notes.extend(
             counts.unreached.notes(|name| {
                 format!("no successful call has reached {name} after its last restart")

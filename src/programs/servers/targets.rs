@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_support::spelling::hint;
 
+use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::points::{Pattern, SPARED_POINTS};
 
 /// The keys of the table `[faults]` of a cluster file, which `--set` may also change.
@@ -60,33 +61,39 @@ impl Targets {
         settings: &BTreeMap<String, Vec<String>>,
         names: &[&str],
         servers: usize,
+        front_end: FrontEnd,
     ) -> Result<Targets, String> {
         if let Some(key) = settings.keys().find(|key| !SETTINGS.contains(&key.as_str())) {
             return Err(format!("`[faults]` has no key `{key}`; {}", hint(key, "keys", SETTINGS)));
         }
-        let nodes = |key: &str| -> Result<Option<Vec<usize>>, String> {
+        let nodes = |setting: Setting| -> Result<Option<Vec<usize>>, String> {
             let read = |list: &Vec<String>| list.iter().map(|it| index_of(it, names)).collect();
-            settings.get(key).map(read).transpose().map_err(|why: String| format!("`{key}`: {why}"))
+            settings
+                .get(setting.key())
+                .map(read)
+                .transpose()
+                .map_err(|why: String| format!("`{}`: {why}", front_end.name(setting)))
         };
-        let links = |key: &str| -> Result<Option<Vec<Link>>, String> {
-            let Some(list) = settings.get(key) else { return Ok(None) };
+        let links = |setting: Setting| -> Result<Option<Vec<Link>>, String> {
+            let Some(list) = settings.get(setting.key()) else { return Ok(None) };
             let all: Result<Vec<_>, _> = list.iter().map(|it| links_of(it, names)).collect();
-            all.map(|all| Some(all.concat())).map_err(|why| format!("`{key}`: {why}"))
+            all.map(|all| Some(all.concat()))
+                .map_err(|why| format!("`{}`: {why}", front_end.name(setting)))
         };
-        let (faulty, faulty_links) = (nodes("faulty-nodes")?, links("faulty-links")?);
+        let (faulty, faulty_links) = (nodes(Setting::FaultyNodes)?, links(Setting::FaultyLinks)?);
         let ends = faulty_links.iter().flatten().flatten();
         let named = faulty.iter().flatten().chain(ends).copied().collect();
-        let spared = nodes("spared-nodes")?.unwrap_or_default();
+        let spared = nodes(Setting::SparedNodes)?.unwrap_or_default();
         let is_faulty =
             |node: &usize| faulty.as_ref().map_or(*node < servers, |it| it.contains(node));
         let points = settings.get(SPARED_POINTS).map_or(&[][..], Vec::as_slice);
         Ok(Targets {
-            spared_points: Pattern::parse_all(points)?,
+            spared_points: Pattern::parse_all(points, front_end)?,
             nodes: (0..names.len()).filter(|it| is_faulty(it) && !spared.contains(it)).collect(),
-            crash_stop: nodes("crash-stop")?.unwrap_or_default(),
+            crash_stop: nodes(Setting::CrashStop)?.unwrap_or_default(),
             named,
             faulty_links,
-            spared_links: links("spared-links")?.unwrap_or_default(),
+            spared_links: links(Setting::SparedLinks)?.unwrap_or_default(),
         })
     }
 

@@ -5,7 +5,10 @@
 use std::net::Ipv4Addr;
 
 use super::file::{self, Command, File, duration};
+use super::program::Program;
 use super::template::Placeholders;
+use crate::harness::front_end::{FrontEnd, Setting};
+use crate::harness::settings::Nemesis;
 use crate::harness::time::Time;
 
 /// The name of the machine of `[before-load]`.
@@ -21,7 +24,7 @@ const AIMED_SHARE: f64 = 0.5;
 pub struct Task {
     /// The index of the node on whose machine the command runs.
     pub node: usize,
-    pub command: Vec<String>,
+    pub program: Program,
     pub timeout: Time,
 }
 
@@ -95,6 +98,7 @@ struct Reader<'a> {
     hosts: &'a [Host<'a>],
     servers: usize,
     values: &'a mut Placeholders,
+    front_end: FrontEnd,
     all: Vec<Task>,
 }
 
@@ -108,9 +112,9 @@ impl Reader<'_> {
         let node = self.hosts.iter().position(|host| host.name == machine);
         let node = node.expect("each task has its machine");
         self.hosts[node].introduce(self.values);
-        let command = self.values.fill_all(&command.words_of_task()?)?;
+        let program = Program::of_task(command, self.values)?;
         let timeout = duration("timeout", timeout.unwrap_or(TIMEOUT_SECONDS))?;
-        self.all.push(Task { node, command, timeout });
+        self.all.push(Task { node, program, timeout });
         Ok(TaskId(self.all.len() - 1))
     }
 
@@ -170,7 +174,8 @@ impl Reader<'_> {
         let signal = fault.signal.as_ref().map(|it| format!("SIG{}", it.trim_start_matches("SIG")));
         match signal.as_deref() {
             Some("SIGSTOP" | "SIGTSTP" | "SIGTTIN" | "SIGTTOU") => {
-                return Err("no signal stops a server for a while: use `--nemesis pause`".into());
+                let pause = Nemesis::Pause.request(self.front_end);
+                return Err(format!("no signal stops a server for a while: use `{pause}`"));
             }
             Some(name) if !seedbed_supervisor::local::is_signal(name) => {
                 return Err(format!("there is no signal `{name}`: write a name such as SIGTERM"));
@@ -190,14 +195,15 @@ impl Tasks {
         hosts: &[Host<'_>],
         servers: usize,
         values: &mut Placeholders,
+        front_end: FrontEnd,
     ) -> Result<Tasks, String> {
-        let mut reader = Reader { hosts, servers, values, all: Vec::new() };
+        let mut reader = Reader { hosts, servers, values, front_end, all: Vec::new() };
+        let error = |setting, why| format!("`{}`: {why}", front_end.name(setting));
         let before_load =
             file.before_load.as_ref().map(|it| reader.task(BEFORE_LOAD, &it.command, it.timeout));
-        let before_load =
-            before_load.transpose().map_err(|why| format!("`[before-load]`: {why}"))?;
+        let before_load = before_load.transpose().map_err(|why| error(Setting::BeforeLoad, why))?;
         let leader = file.leader.as_ref().map(|leader| reader.leader(leader));
-        let leader = leader.transpose().map_err(|why| format!("`[leader]`: {why}"))?;
+        let leader = leader.transpose().map_err(|why| error(Setting::Leader, why))?;
         let faults = file.fault.iter().map(|fault| {
             reader.fault(fault).map_err(|why| format!("the fault `{}`: {why}", fault.name))
         });

@@ -137,7 +137,7 @@ impl Store for Test {
             |cluster: &Cluster| Vec::from_iter(cluster.nodes.iter().map(|it| it.name.clone()));
         if names(&cluster) != names(recorded) || !saved.trace.plan.is_valid(&cluster) {
             let reason = format!("the trace needs the nodes {}", names(recorded).join(", "));
-            return Err(cluster.source.error(reason));
+            return Err(cluster.error(reason));
         }
         Ok(Test { revision: *revision, ..Test::new(cluster, settings.clone(), *limits)? })
     }

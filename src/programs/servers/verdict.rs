@@ -40,7 +40,7 @@ fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
         test.revision == Revision::First || !(call.is_final() && is_driven)
     };
     let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
-    let unavailable = unavailability(&of_load, test.settings.availability, "calls");
+    let unavailable = unavailability(&of_load, &test.settings, "calls");
     let verdict = match run.calls.iter().any(|call| call.outcome() == Outcome::Ok) {
         #[cfg(feature = "judge")]
         true if let Some(judges) = super::history::judges(&test.cluster) => {

@@ -9,6 +9,7 @@ use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
+use crate::harness::front_end::Setting;
 use crate::harness::settings::Settings;
 
 /// A family of objects whose calls are drawn in the same way.
@@ -117,15 +118,17 @@ impl Workload {
         let Some(object) = object else {
             return Ok(Some(Workload { kind: Kind::Steps, all: &["step"], chosen: vec!["step"] }));
         };
+        let own_history = cluster.front_end.name(Setting::OwnHistory);
         if cluster.driven_clients().next().is_none() {
-            let unused = "`operations` has no effect, since all clients have `own-history`";
-            return operations.as_ref().map_or(Ok(None), |_| Err(unused.into()));
+            let unused =
+                format!("`operations` has no effect, since all clients have `{own_history}`");
+            return operations.as_ref().map_or(Ok(None), |_| Err(unused));
         }
         let Some(&(_, kind, all)) = OBJECTS.iter().find(|(name, ..)| name == object) else {
             let known = OBJECTS.map(|(name, ..)| name).join(", ");
             return Err(format!(
                 "there is no workload for `{object}`, only for {known}. Other objects need \
-                 clients with `own-history = true`"
+                 clients with `{own_history}`"
             ));
         };
         let asked = Vec::from_iter(operations.iter().flatten().map(String::as_str));

@@ -257,7 +257,9 @@ impl Simulation<'_> {
             let has_work =
                 !self.is_driven(**node) || self.run.calls.iter().any(|it| it.client == **node);
             // A closure that takes no step makes the run vacuous.
-            has_work && !self.clients[*node].has_printed && !self.cluster.nodes[**node].is_closure
+            has_work
+                && !self.clients[*node].has_printed
+                && !self.cluster.nodes[**node].program.is_closure()
         };
         let is_excused =
             self.clients.values().any(|client| client.has_printed) && !self.plan.faults.is_empty();

@@ -4,7 +4,9 @@ use seedbed_supervisor::Failure;
 use seedbed_supervisor::local::{Denial, Denied};
 
 use super::life::Transition;
+use super::machines::Stdout;
 use super::{Pending, Phase, Progress, Simulation, Stop};
+use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::one_shot;
 use crate::harness::time::{self, SECOND, Time};
 use crate::harness::verdict::{STAYS_UP, Violation, WITHIN_LIMITS};
@@ -33,13 +35,15 @@ fn is_clean(exit: &Failure) -> bool {
 }
 
 /// The sentence that follows the `failure` of a server in its first start.
-fn advice_on_start(failure: &Failure) -> &'static str {
+fn advice_on_start(failure: &Failure, front_end: FrontEnd) -> String {
     match failure {
         Failure::CpuLimit(_) | Failure::MemoryLimit(_) => {
-            ". `--cpu-limit` and `--memory` set the limits"
+            let [cpu, memory] =
+                [Setting::CpuLimit, Setting::MemoryLimit].map(|it| front_end.name(it));
+            format!(". `{cpu}` and `{memory}` set the limits")
         }
-        Failure::Exited(0) => ". A server must stay in the foreground",
-        _ => "",
+        Failure::Exited(0) => ". A server must stay in the foreground".to_owned(),
+        _ => String::new(),
     }
 }
 
@@ -141,15 +145,15 @@ impl Simulation<'_> {
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_own = !failure.is_supervisor_limit();
-        if matches!(definition.role, Role::Tasks) && is_own {
-            return self.end_task(node, Some(failure));
-        } else if definition.is_closure && !self.machines[node].has_closure_begun && is_own {
+        if self.machines[node].stdout == Stdout::Libtest && is_own {
             let description = format!(
                 "{how} before its closure begins. Each node runs the test's body again, in a \
                  folder of its own and without the test's variables, and must get to the same \
                  cluster"
             );
             return Err(self.unusable(node, &description));
+        } else if matches!(definition.role, Role::Tasks) && is_own {
+            return self.end_task(node, Some(failure));
         } else if self.cluster.is_self_checking(node) && *failure == Failure::Exited(0) {
             self.note_exit_of_client(node);
             return Ok(());
@@ -203,24 +207,25 @@ impl Simulation<'_> {
     fn stop_for_exit(&mut self, node: usize, failure: &Failure) -> Stop {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_server = definition.server().is_some();
+        let is_closure = self.machines[node].stdout == Stdout::Reports;
+        let advice = advice_on_start(failure, self.cluster.front_end);
         if is_server && !self.is_exit_judged(node) {
-            let advice = advice_on_start(failure);
             return self.unusable(node, &format!("never gets ready: it {how}{advice}"));
         }
         // A client that fails before its first answer is probably wrong itself.
         let is_judged = is_server
             || self.cluster.is_self_checking(node)
-                && (definition.is_closure || self.clients[&node].has_printed);
+                && (is_closure || self.clients[&node].has_printed);
         if !is_judged {
             self.unusable(node, &format!("is a client, and {how}"))
         } else if failure.is_resource_limit() {
             self.violation(WITHIN_LIMITS, node, &how)
         } else if !is_server {
             self.violation(CHECKS_PASS, node, &how)
-        } else if definition.is_closure && *failure == Failure::Exited(0) {
+        } else if is_closure && *failure == Failure::Exited(0) {
             self.violation(STAYS_UP, node, "returns from its closure, or exits")
         } else if self.machines[node].starts == 1 {
-            self.violation(STAYS_UP, node, &(how + advice_on_start(failure)))
+            self.violation(STAYS_UP, node, &(how + &advice))
         } else {
             self.violation(STAYS_UP, node, &how)
         }

@@ -43,6 +43,17 @@ const COVERAGE_TIME: Duration = Duration::from_secs(40);
 /// The amount of output of all nodes at which a run ends as incomplete.
 const RECORDED_BYTES_MAX: usize = 200_000_000;
 
+/// What the lines of a process's standard output are.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Stdout {
+    /// The log or the events of an outside command.
+    Plain,
+    /// What libtest prints before a closure begins.
+    Libtest,
+    /// The reports and the events of a closure.
+    Reports,
+}
+
 /// The simulated machine of one node: its process, its devices, and the state of its life cycle.
 pub struct Machine {
     /// This field comes first, so that the node's process is dropped before its devices.
@@ -75,8 +86,8 @@ pub struct Machine {
     pub has_logged_readiness: bool,
     /// The scheduled event by which the server must be ready; `None` unless it is yet to get ready.
     pub ready_timeout: Option<Due>,
-    /// Whether the running closure has reported its start. Its earlier output is that of libtest.
-    pub has_closure_begun: bool,
+    /// What the standard output of the node's latest process has.
+    pub stdout: Stdout,
     /// The file for the node's assertions; `None` in the revision that has none.
     pub assertions: Option<assertions::Output>,
     /// The time up to which the node waits for further packets before it takes a step.
@@ -135,7 +146,7 @@ impl Machine {
         }
         Ok(Machine {
             assertions,
-            has_closure_begun: false,
+            stdout: Stdout::Plain,
             batches_until: 0,
             life: Life::Unscheduled,
             interface: None,
@@ -228,10 +239,10 @@ impl Simulation<'_> {
             return Ok(());
         }
         let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
-        let command = task.map_or(&definition.command, |task| &task.command);
+        let program = task.map_or(&definition.program, |task| &task.program);
         let (limits, revision) = (self.test.limits, self.test.revision);
         let mut launch =
-            self.commands.launch(self.cluster, (node, command), &machine.folder, revision);
+            self.commands.launch(self.cluster, (node, program), &machine.folder, revision);
         (launch.seed, launch.memory_max, launch.cpu_max) =
             (seed, limits.memory_max, limits.of_step(true));
         let devices = Devices {
@@ -245,7 +256,7 @@ impl Simulation<'_> {
         };
         let unusable = |error| Stop::of_start(&definition.name, &error);
         machine.assertions.iter_mut().try_for_each(assertions::Output::clear).map_err(unusable)?;
-        machine.has_closure_begun = false;
+        machine.stdout = if program.is_closure() { Stdout::Libtest } else { Stdout::Plain };
         let process = self.tracer.spawn_with(&launch, devices).map_err(unusable)?;
         machine.life.change(Transition::Start(Box::new(process)));
         machine.starts += 1;

@@ -1,5 +1,6 @@
 //! The violations that the nodes' own code shows: panics, assertions, and steps that never end.
 
+use super::machines::Stdout;
 use super::{Pending, Progress, Simulation, Stop};
 use crate::harness::text::excerpt;
 use crate::harness::time;
@@ -19,11 +20,11 @@ impl Simulation<'_> {
     /// Handles a line of the standard output of `node`, if that runs a closure and the line is no
     /// answer of a client. Returns whether the line is handled.
     pub(super) fn take_report(&mut self, node: usize, line: &str) -> Result<bool, Stop> {
-        if !self.cluster.nodes[node].is_closure {
+        if self.machines[node].stdout == Stdout::Plain {
             return Ok(false);
         }
         match serde_json::from_str(line) {
-            Ok(Report::Start) => self.machines[node].has_closure_begun = true,
+            Ok(Report::Start) => self.machines[node].stdout = Stdout::Reports,
             Ok(Report::Panic(panic)) if self.has(&Fault::DiskError(node)) => {
                 self.give_up(node, panic.to_string());
             }
@@ -32,7 +33,9 @@ impl Simulation<'_> {
                 self.record(Event::Panic { node, panic });
                 return Err(stop);
             }
-            Ok(Report::Promise(_)) | Err(_) => return Ok(!self.machines[node].has_closure_begun),
+            Ok(Report::Promise(_)) | Err(_) => {
+                return Ok(self.machines[node].stdout == Stdout::Libtest);
+            }
         }
         Ok(true)
     }
