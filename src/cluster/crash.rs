@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Termination};
-use std::{env, io};
+use std::{env, fmt, io};
 
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::package::Package;
@@ -13,9 +13,10 @@ use seedbed_programs::servers::closures::Report;
 use seedbed_support::digest::digest_of;
 
 use crate::case::Case;
+use crate::fault::FileSystem;
 use crate::node::{self, Main, Node};
 use crate::regressions::warn;
-use crate::{failure, simulation};
+use crate::{failure, simulation, verdict};
 
 /// The names of the nodes that run the closures of a crash test.
 const SETUP: &str = "setup";
@@ -78,6 +79,12 @@ pub struct CrashTest {
     seed: u64,
 }
 
+impl fmt::Debug for CrashTest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CrashTest").field("seed", &self.seed).finish_non_exhaustive()
+    }
+}
+
 impl CrashTest {
     /// A test in which `command` stores something and makes promises. `check` runs in what a fault
     /// has left, gets the promises that were made before that fault, and fails unless they hold.
@@ -105,10 +112,19 @@ impl CrashTest {
         CrashTest { setup: Some(Box::new(|_| setup().report())), ..self }
     }
 
-    /// Lets a power loss undo all that POSIX allows. By default, it undoes what ext4 may: names
-    /// keep their order, but data does not.
+    /// Sets what a power loss may undo. The default is [`FileSystem::Journaled`].
+    pub fn file_system(self, model: FileSystem) -> CrashTest {
+        let harshest = match model {
+            FileSystem::Journaled => Fault::PowerLoss,
+            FileSystem::Posix => Fault::PosixPowerLoss,
+        };
+        CrashTest { harshest, ..self }
+    }
+
+    /// Lets a power loss undo all that POSIX allows.
+    #[deprecated = "use `file_system(FileSystem::Posix)`"]
     pub fn posix_file_system(self) -> CrashTest {
-        CrashTest { harshest: Fault::PosixPowerLoss, ..self }
+        self.file_system(FileSystem::Posix)
     }
 
     /// Tries only crashes, after which all that was written survives.
@@ -190,7 +206,10 @@ impl CrashTest {
             setup: self.setup.as_ref().map(|_| command(SETUP)),
             command: command(COMMAND),
             check: command(CHECK),
-            environment: node::inherited_variables(),
+            environment: node::inherited_variables()
+                .into_iter()
+                .chain(verdict::variable())
+                .collect(),
             has_closures: true,
             harshest: self.harshest,
             has_disk_errors: self.has_disk_errors.unwrap_or(self.harshest != Fault::Crash),

@@ -1,19 +1,20 @@
 //! What the builder of a cluster has collected, and the test of the harness that it stands for.
 
-use std::collections::BTreeMap;
 use std::env;
-use std::time::Duration;
 
 use seedbed_libtest::package::Package;
+use seedbed_programs::harness::front_end::{FrontEnd, Setting};
 use seedbed_programs::harness::limits::Limits;
-use seedbed_programs::harness::settings::{Distribution, Settings};
+use seedbed_programs::harness::settings::{Distribution, Nemesis, Settings};
 use seedbed_programs::harness::verdict::WITHIN_LIMITS;
-use seedbed_programs::servers::cluster::{Cluster, Source};
+use seedbed_programs::servers::cluster::Cluster;
+use seedbed_programs::servers::file::{BEFORE_LOAD, Command, File, FileSystem, OnExit, UserFault};
 use seedbed_programs::servers::template::literal;
-use seedbed_programs::servers::{Origin, Test, Trace};
-use toml::{Table, Value};
+use seedbed_programs::servers::{Origin, Test, Trace, options};
 
-use crate::node::{self, Main, Node};
+use crate::groups::Group;
+use crate::node::{self, Main, Node, Stage};
+use crate::verdict;
 
 /// The mean latencies in milliseconds, of which each seed takes one. Requests overlap in a server's
 /// threads without a latency, and across its own requests with one.
@@ -26,146 +27,125 @@ const INHERITED_IN_REPLAY: [&str; 2] = ["RUST_BACKTRACE", "RUST_LOG"];
 /// information.
 const REPLAY_ALLOWANCE: u32 = 4;
 
-/// What some nodes run.
-pub(crate) enum Program {
-    Closure(Main),
-    /// An outside command, as a line.
-    Command(String),
-}
-
-/// Nodes that run the same program.
-pub(crate) struct Group {
-    pub names: Vec<String>,
-    /// The port at which servers listen; `None` for clients.
-    pub port: Option<u16>,
-    pub program: Program,
-}
-
 /// A cluster, apart from the types of its calls.
+#[derive(Default)]
 pub(crate) struct Definition {
-    pub groups: Vec<Group>,
-    /// The top-level keys of the cluster file.
-    pub keys: Table,
+    /// All that a cluster file would have, except for its nodes and its options.
+    pub file: File,
+    pub servers: Vec<Group>,
+    pub clients: Vec<Group>,
+    /// The closure of the step before the load, if that is one.
+    pub before_load: Option<Main>,
     pub settings: Settings,
     pub limits: Limits,
-    pub environment: BTreeMap<String, String>,
-    /// The servers that never pause, crash or lose power.
-    pub spared: Vec<String>,
-    /// The crash points at which no fault strikes, as the key `spared-points` names them.
-    pub spared_points: Vec<String>,
-    pub required_assertions: Vec<String>,
+    /// Whether the calls were chosen by their names, so that a closure might not know them.
+    pub has_untyped_calls: bool,
     /// Whether a server may catch a panic, and go on.
     pub may_catch_panics: bool,
-    /// Whether a server that has exited starts again, which is then no violation.
-    pub restarts_after_exit: bool,
+    /// What follows the exit of a server that does not say so itself.
+    pub on_exit: Option<OnExit>,
+}
+
+/// The commands of `file` that may be closures, each with the stage in which its node runs it.
+fn commands_of(file: &mut File) -> Vec<(Stage, &mut Command)> {
+    let mut all =
+        Vec::from_iter(file.before_load.as_mut().map(|it| (Stage::Main, &mut it.command)));
+    for group in file.server.iter_mut().chain(&mut file.client) {
+        all.extend(group.setup.as_mut().map(|command| (Stage::Setup, command)));
+        all.push((Stage::Main, &mut group.command));
+        all.extend(group.upgrade.as_mut().map(|command| (Stage::Upgrade, command)));
+    }
+    all
 }
 
 impl Definition {
+    /// A definition with the defaults of the builder, which differ from those of a cluster file.
     pub fn new() -> Definition {
         let settings = Settings {
             time_limit: 5.0,
             rate: 10.0,
             nemesis_interval: 1.0,
             latency_dist: Distribution::Exponential,
+            front_end: FrontEnd::Builder,
             ..Settings::default()
         };
-        let mut definition = Definition {
-            groups: Vec::new(),
-            keys: Table::new(),
-            settings,
-            limits: Limits::default(),
-            environment: BTreeMap::new(),
-            spared: Vec::new(),
-            spared_points: Vec::new(),
-            required_assertions: Vec::new(),
-            may_catch_panics: false,
-            restarts_after_exit: false,
+        let file = File {
+            file_system: FileSystem::Journaled,
+            latencies: LATENCIES.into(),
+            preemptions: true,
+            ..File::default()
         };
-        definition.set("file-system", "journaled");
-        definition.set("latencies", LATENCIES.map(i64::from).to_vec());
-        definition.set("preemptions", true);
-        definition
+        Definition { file, settings, ..Definition::default() }
     }
 
-    /// Sets a top-level key of the cluster file.
-    pub fn set(&mut self, key: &str, value: impl Into<Value>) {
-        self.keys.insert(key.to_owned(), value.into());
+    /// The list of the nodes, links or points that `setting` exposes to faults, or spares.
+    pub fn targets(&mut self, setting: Setting) -> &mut Vec<String> {
+        self.file.faults.entry(setting.key().to_owned()).or_default()
     }
 
-    pub fn set_seconds(&mut self, key: &str, time: Duration) {
-        self.set(key, time.as_secs_f64());
+    pub fn add_custom_fault(&mut self, fault: UserFault) {
+        self.settings.nemesis.extend(self.file.fault.is_empty().then_some(Nemesis::Command));
+        self.file.fault.push(fault);
     }
 
-    pub fn clients(&self) -> impl Iterator<Item = &Group> {
-        self.groups.iter().filter(|group| group.port.is_none())
-    }
-
-    /// Adds `count` clients, whose names go on from those of the earlier ones.
-    pub fn add_clients(&mut self, count: usize, program: Program) {
-        let earlier: usize = self.clients().map(|group| group.names.len()).sum();
-        let names = (1..=count).map(|number| format!("c{}", earlier + number)).collect();
-        self.groups.push(Group { names, port: None, program });
+    /// The names of `count` further clients, which go on from the number of the earlier ones.
+    pub fn client_names(&self, count: usize) -> Vec<String> {
+        let earlier: usize = self.clients.iter().map(|group| group.table.names.len()).sum();
+        (1..=count).map(|number| format!("c{}", earlier + number)).collect()
     }
 
     /// Runs the closure of the node `name` in this process.
     pub fn run_node(self, name: &str) -> ! {
-        let has_servers = self.groups.iter().any(|group| group.port.is_some());
-        for Group { names, port, program } in self.groups {
-            if let Some(index) = names.iter().position(|own| own == name)
-                && let Program::Closure(main) = program
+        if let Some(main) = self.before_load.filter(|_| name == BEFORE_LOAD) {
+            node::run(Node { names: vec![name.to_owned()], index: 0, port: 0 }, main, false);
+        }
+        let (stage, has_servers) = (Stage::current(), !self.servers.is_empty());
+        for Group { table, mut closures } in self.servers.into_iter().chain(self.clients) {
+            if let Some(index) = table.names.iter().position(|own| own == name)
+                && let Some(main) = closures.remove(&stage)
             {
-                let node = Node { names, index, port: port.unwrap_or(0) };
-                node::run(node, main, self.may_catch_panics && (port.is_some() || !has_servers));
+                let port = table.ready.and_then(|ready| ready.port);
+                let may_catch_panics = self.may_catch_panics && (port.is_some() || !has_servers);
+                let node = Node { names: table.names, index, port: port.unwrap_or(0) };
+                // A setup is judged by its exit alone.
+                node::run(node, main, may_catch_panics || stage == Stage::Setup);
             }
         }
         panic!("the test builds another cluster in its node {name}: that has no such closure")
     }
 
-    /// The table `[[server]]` or `[[client]]` of a group.
-    fn table(&self, group: &Group, origin: &Origin) -> Result<Value, String> {
-        let mut table = Table::new();
-        let mut set = |key: &str, value: Value| table.insert(key.to_owned(), value);
-        set("names", group.names.clone().into());
-        if let Some(port) = group.port {
-            set("ready", BTreeMap::from([("port", i64::from(port))]).into());
-            self.restarts_after_exit.then(|| set("on-exit", "restart".into()));
-        }
-        match &group.program {
-            Program::Command(line) => _ = set("command", line.as_str().into()),
-            Program::Closure(_) => {
-                let words = node::command(origin)?;
-                set("command", Vec::from_iter(words.iter().map(|word| literal(word))).into());
-                set("environment", node::variables(origin, "{name}").into());
-                set("closure", true.into());
-            }
-        }
-        Ok(table.into())
+    /// The whole definition, as far as it does not depend on the running test.
+    pub fn whole_file(&self) -> File {
+        let tables = |groups: &[Group]| groups.iter().map(|it| it.table.clone()).collect();
+        let mut file = File {
+            server: tables(&self.servers),
+            client: tables(&self.clients),
+            options: options::table(&self.settings, self.limits),
+            ..self.file.clone()
+        };
+        file.server.iter_mut().for_each(|it| it.on_exit = it.on_exit.or(self.on_exit));
+        file.faults.entry(Setting::FaultyLinks.key().into()).or_insert_with(|| vec!["*".into()]);
+        file
     }
 
-    /// The cluster file, which a trace stores and a page shows.
-    fn file(&self, origin: &Origin, is_replay: bool) -> Result<String, String> {
-        let mut file = self.keys.clone();
-        if !self.required_assertions.is_empty() {
-            file.insert("required-assertions".into(), self.required_assertions.clone().into());
+    /// The whole definition, with the commands and the variables of the test at `origin`.
+    fn file_in(&self, origin: &Origin, is_replay: bool) -> Result<File, String> {
+        let mut file = self.whole_file();
+        for (name, value) in node::inherited_variables() {
+            file.environment.entry(name).or_insert(literal(&value).into());
         }
-        let faults = [
-            ("faulty-links", vec!["*".to_owned()]),
-            ("spared-nodes", self.spared.clone()),
-            ("spared-points", self.spared_points.clone()),
-        ];
-        file.insert("faults".into(), BTreeMap::from(faults).into());
-        let inherited = |name: &&str| Some((name.to_string(), env::var(name).ok()?));
-        let mut variables = node::inherited_variables();
-        variables.extend(self.environment.clone());
-        variables.extend(INHERITED_IN_REPLAY.iter().filter(|_| is_replay).filter_map(inherited));
-        variables.values_mut().for_each(|value| *value = literal(value));
-        file.insert("environment".into(), variables.into());
-        for (key, is_server) in [("server", true), ("client", false)] {
-            let groups = self.groups.iter().filter(|group| group.port.is_some() == is_server);
-            let tables = groups.map(|group| self.table(group, origin));
-            file.insert(key.into(), tables.collect::<Result<Vec<_>, _>>()?.into());
+        let inherited = |name: &str| Some((name.into(), literal(&env::var(name).ok()?).into()));
+        file.environment
+            .extend(INHERITED_IN_REPLAY.into_iter().filter(|_| is_replay).filter_map(inherited));
+        for (stage, command) in commands_of(&mut file) {
+            if let Command::Closure { closure, environment } = command {
+                *closure = node::command(origin)?.iter().map(|word| literal(word)).collect();
+                *environment = node::variables(origin, "{name}");
+                environment.extend(stage.variable());
+                environment.extend(verdict::variable().map(|(name, it)| (name, literal(&it))));
+            }
         }
-        Ok(file.to_string())
+        Ok(file)
     }
 
     /// The test of the harness for this cluster, which is in the `#[test]` `origin` of `package`.
@@ -176,16 +156,15 @@ impl Definition {
         origin: Origin,
         replayed: Option<&Trace>,
     ) -> Result<Test, String> {
-        if self.clients().next().is_none() || self.groups.iter().any(|it| it.names.is_empty()) {
-            return Err(
-                "a cluster needs a client, and each of its closures needs a node".to_owned()
-            );
+        if self.has_untyped_calls
+            && self.clients.iter().any(|it| it.closures.contains_key(&Stage::Main))
+        {
+            return Err("`object` is for outside commands: closures need `history`".to_owned());
         }
         let mut name = origin.name.replace("::", "-");
         name.extend((origin.position > 0).then(|| format!("-{}", origin.position + 1)));
-        let (path, text) =
-            (package.folder.join(name + ".toml"), self.file(&origin, replayed.is_some())?);
-        let cluster = Cluster::new(Source { path, text, set: Vec::new() }, &self.settings)?;
+        let file = self.file_in(&origin, replayed.is_some())?;
+        let cluster = Cluster::defined(package.folder.join(name + ".toml"), &file, &self.settings)?;
         let may_print_backtrace = env::var_os("RUST_BACKTRACE").is_some()
             && replayed.is_some_and(|trace| trace.property() != Some(WITHIN_LIMITS));
         let factor = if may_print_backtrace { REPLAY_ALLOWANCE } else { 1 };

@@ -1,6 +1,6 @@
-//! The kinds of fault, and how many servers one hits.
+//! The kinds of fault, and what refines them.
 
-use seedbed_programs::harness::settings::{self, Nemesis};
+use seedbed_programs::harness::settings::{self, Distribution, Nemesis, PartitionShape};
 
 /// A kind of fault. The faults of the network hit all links, and the others hit servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +26,9 @@ pub enum Fault {
     ClockSkew,
     /// The wall clock of a server jumps, and later jumps back.
     ClockJump,
+    /// One server gets `SIGTERM`, as in a deployment. It may then exit with 0 or by that signal, and
+    /// starts again when the fault ends.
+    Stop,
 }
 
 impl Fault {
@@ -40,6 +43,7 @@ impl Fault {
             Fault::DiskError => Nemesis::DiskError,
             Fault::ClockSkew => Nemesis::ClockSkew,
             Fault::ClockJump => Nemesis::ClockJump,
+            Fault::Stop => Nemesis::Command,
         }
     }
 }
@@ -56,6 +60,8 @@ pub enum Target {
     Majority,
     /// All servers.
     All,
+    /// The most servers that are less than a third.
+    MinorityThird,
 }
 
 impl Target {
@@ -65,6 +71,92 @@ impl Target {
             Target::Minority => settings::Target::Minority,
             Target::Majority => settings::Target::Majority,
             Target::All => settings::Target::All,
+            Target::MinorityThird => settings::Target::MinorityThird,
         }
+    }
+}
+
+/// The shape of a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PartitionKind {
+    /// One node is cut off.
+    Isolate,
+    /// The nodes form two halves.
+    Split,
+    /// Each node reaches a majority, and no two reach the same one.
+    Ring,
+    /// Less than a third of the nodes are cut off.
+    MinorityThird,
+    /// Two sides reach only one shared node.
+    Bridge,
+    /// One node can't send, or can't receive.
+    OneWay,
+}
+
+impl PartitionKind {
+    pub(crate) fn of_settings(self) -> PartitionShape {
+        match self {
+            PartitionKind::Isolate => PartitionShape::Isolate,
+            PartitionKind::Split => PartitionShape::Split,
+            PartitionKind::Ring => PartitionShape::Ring,
+            PartitionKind::MinorityThird => PartitionShape::MinorityThird,
+            PartitionKind::Bridge => PartitionShape::Bridge,
+            PartitionKind::OneWay => PartitionShape::OneWay,
+        }
+    }
+}
+
+/// The distribution of the latencies of packets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LatencyDistribution {
+    /// Each packet has the mean latency.
+    Constant,
+    /// A latency is from 0 to twice the mean.
+    Uniform,
+    /// Most latencies are below the mean, and a few are far above it.
+    Exponential,
+}
+
+impl LatencyDistribution {
+    pub(crate) fn of_settings(self) -> Distribution {
+        match self {
+            LatencyDistribution::Constant => Distribution::Constant,
+            LatencyDistribution::Uniform => Distribution::Uniform,
+            LatencyDistribution::Exponential => Distribution::Exponential,
+        }
+    }
+}
+
+/// The model of a file system, which decides what a power loss may undo.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FileSystem {
+    /// As on ext4: names keep their order, but data does not.
+    Journaled,
+    /// All that POSIX allows: any operation that was not synced may be undone.
+    Posix,
+}
+
+/// A class of crash points, for [`Cluster::spare_point`](crate::Cluster::spare_point).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CrashPoint {
+    /// The system calls of a server's first start.
+    FirstBoot,
+    /// The system calls of a server that recovers after a restart.
+    Recovery,
+    /// All system calls. Crashes and power losses then come only at random times.
+    All,
+}
+
+impl From<CrashPoint> for String {
+    fn from(point: CrashPoint) -> String {
+        String::from(match point {
+            CrashPoint::FirstBoot => "first-boot",
+            CrashPoint::Recovery => "recovery",
+            CrashPoint::All => "all",
+        })
     }
 }

@@ -38,13 +38,16 @@
 //!
 //! # A run
 //!
-//! 1. The servers start. When all listen at their ports, the clients start.
+//! 1. The [servers](Server) start. When all are ready, the program
+//!    [before the load](Cluster::before_load) runs, and then the clients start.
 //! 2. For the [`duration`](Cluster::duration), the clients get steps, and faults come and go.
 //!    A step is left out if all clients are busy. A crashed server starts again, with its files.
 //! 3. After the [`recovery`](Cluster::recovery), each client gets a step a second until one is ok.
 //! 4. The clients get no further step, make their last checks, and return.
 //!
 //! # Properties
+//!
+//! The module [`property`] has constants for these names.
 //!
 //! | property | a run violates it if |
 //! |---|---|
@@ -66,6 +69,20 @@
 //! Panics are seen through a panic hook. A service may set its own, but it must then call or drop
 //! the one that it takes. Of an outside command, only the exit is seen.
 //!
+//! # Placeholders
+//!
+//! An outside command, and a file or a variable of a [`Server`], may differ from node to node:
+//!
+//! | placeholder | value |
+//! |---|---|
+//! | `{name}`, `{address}` | the node's host name, and its IPv4 address |
+//! | `{number}` | its position among the nodes with the same program, from 1 |
+//! | `{db.address}`, `{db.ipv6}` | the addresses of the node `db` |
+//! | `{folder}`, `{here}` | the node's own folder, and that of the package |
+//! | `{time-limit}`, `{recovery}` | the seconds of the load, and of the recovery |
+//!
+//! `{{name}}` is the text `{name}`. JSON and a shell's `${NAME}` need no escapes.
+//!
 //! # Each node runs the test again
 //!
 //! A node starts the test program again, runs the test's function up to [`Cluster::simulate`], and
@@ -85,7 +102,7 @@
 //!
 //! | variable | effect |
 //! |---|---|
-//! | `SEEDBED_SEEDS=A..B`, `SEEDBED_SEED=7` | simulates these seeds instead of the test's own |
+//! | `SEEDBED_SEEDS=A..B`, `SEEDBED_SEED=7` | replaces the seeds, except for fixed ones |
 //! | `SEEDBED_FOR=60s` | simulates further seeds for this long |
 //! | `SEEDBED_REPLAY=FILE` | replays a trace, with `RUST_LOG` and `RUST_BACKTRACE` |
 //! | `SEEDBED_CORE=NODE[@SECONDS]` | writes a core file in a replay, by default at its end |
@@ -108,20 +125,29 @@ mod crash;
 mod definition;
 mod failure;
 mod fault;
+mod groups;
 mod node;
 #[cfg(feature = "history")]
 pub mod objects;
+mod program;
+pub mod property;
 mod regressions;
 mod reply;
 mod report;
 mod simulation;
+mod tasks;
+mod verdict;
 
 #[cfg(feature = "tokio")]
 pub use client::Client;
 pub use client::{BlockingClient, Object, Steps};
 pub use cluster::Cluster;
 pub use crash::{CrashTest, Promises};
-pub use fault::{Fault, Target};
+pub use fault::{CrashPoint, Fault, FileSystem, LatencyDistribution, PartitionKind, Target};
+pub use groups::{ClientGroup, OnExit, Server};
 pub use node::Node;
+pub use program::Program;
 pub use reply::{Reply, Step};
 pub use report::Report;
+pub use tasks::{CustomFault, Leader};
+pub use verdict::Verdict;

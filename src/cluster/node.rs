@@ -10,14 +10,17 @@ use std::process::{self, ExitCode};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{env, io, thread};
 
+use seedbed_programs::harness::settings::name_of;
 use seedbed_programs::servers::Origin;
 use seedbed_programs::servers::closures::{Location, Panic, Report};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The variable that makes the test program a node, with the node's name.
 const NAME_VARIABLE: &str = "SEEDBED_NODE";
 /// The variable with the number of clusters that the node's test simulates before the node's own.
 const POSITION_VARIABLE: &str = "SEEDBED_CLUSTER";
+/// The variable with the [`Stage`] that a node is to run, unless that is its main closure.
+const STAGE_VARIABLE: &str = "SEEDBED_STAGE";
 
 /// The size of the stack on which a closure runs, which is that of a main thread.
 const STACK_SIZE: usize = 8 << 20;
@@ -27,6 +30,28 @@ static REPORTS: OnceLock<File> = OnceLock::new();
 
 /// The closure of some nodes, which returns the node's exit status.
 pub(crate) type Main = Box<dyn FnOnce(Node) -> ExitCode + Send>;
+
+/// Which of its closures a node runs.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Stage {
+    Setup,
+    Main,
+    Upgrade,
+}
+
+impl Stage {
+    /// The stage that this process is to run, if it is a node.
+    pub fn current() -> Stage {
+        let name = env::var(STAGE_VARIABLE).ok();
+        name.and_then(|name| serde_json::from_value(name.into()).ok()).unwrap_or(Stage::Main)
+    }
+
+    /// The variable that makes a node run this stage, if that needs one.
+    pub fn variable(self) -> Option<(String, String)> {
+        (self != Stage::Main).then(|| (STAGE_VARIABLE.to_owned(), name_of(&self)))
+    }
+}
 
 /// The server that a closure is to run.
 #[derive(Clone, Debug)]

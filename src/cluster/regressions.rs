@@ -164,6 +164,7 @@ pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result
     let mut kinds = saved.trace.plan.kinds_of_faults();
     let (new, old) = (&test.cluster, &saved.test.cluster);
     let of_nodes = saved.trace.plan.faults.iter().filter(|planned| planned.fault.links().is_none());
+    let endless = of_nodes.clone().filter(|it| it.fault.kills() && it.end.is_none());
     let aimed = saved.trace.plan.aims.faults.iter();
     let aimed = aimed.flat_map(|fault| fault.others.iter().copied().chain([fault.node]));
     let mut hit = of_nodes.flat_map(|planned| planned.fault.nodes()).chain(aimed);
@@ -173,6 +174,8 @@ pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result
         "its clients get other calls".to_owned()
     } else if let Some(kind) = kinds.find(|kind| !test.settings().nemesis.contains(kind)) {
         format!("it needs the fault {}", name_of(&kind))
+    } else if new.may_stay_down < old.may_stay_down.min(endless.count()) {
+        format!("it needs `may_stay_down({})`", old.may_stay_down)
     } else if let Some(node) = hit.find(|node| !new.targets.nodes.contains(node)) {
         format!("it needs a fault at {}, which is spared", new.name_of(node))
     } else {

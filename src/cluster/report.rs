@@ -1,33 +1,55 @@
 //! The result of a cluster, and the assertions on it.
 
-use std::ops::Range;
+use std::fmt;
 
-use seedbed_programs::harness::show::{Selection, Show};
+use seedbed_programs::harness::show::{Selection, Show, explanation};
 use seedbed_programs::harness::verdict::Verdict;
 
 use crate::case::Case;
 use crate::definition::Definition;
-use crate::simulation::{self, Finding, Simulation, Source};
-use crate::{failure, regressions};
+use crate::simulation::{self, Finding, Seeds, Simulation, Source};
+use crate::{failure, regressions, verdict};
 
-/// What the runs of a cluster have shown. If a test asserts nothing else about it, dropping it
-/// [asserts that it holds](Report::assert_holds).
+/// What the runs of a cluster have shown. If a test neither asserts anything about it nor reads its
+/// [`verdict`](Report::verdict), dropping it [asserts that it holds](Report::assert_holds).
+///
+/// Its text has the verdict, the reason and the statistics. That text is for people, and is empty
+/// [in the nodes of a later cluster](crate#each-node-runs-the-test-again).
 #[must_use = "a test should say what it expects of the report"]
-pub struct Report(Option<Box<(Case, Simulation, Finding)>>);
+pub struct Report {
+    /// The number of clusters before this one in its test.
+    position: u32,
+    /// `None` after an assertion, and in the nodes of a later cluster.
+    result: Option<Box<(Case, Simulation, Finding)>>,
+}
 
 impl Report {
     /// The report on a cluster in a node of a later one. It has not run, and all assertions pass.
-    pub(crate) fn skipped() -> Report {
-        Report(None)
+    pub(crate) fn skipped(position: u32) -> Report {
+        Report { position, result: None }
     }
 
     /// Runs a cluster that has `position` others before it in the running test.
     #[track_caller]
-    pub(crate) fn of(definition: &Definition, position: u32, seeds: Range<u64>) -> Report {
+    pub(crate) fn of(definition: &Definition, position: u32, seeds: Seeds) -> Report {
         let case = Case::begin(format!("cluster {} simulate", position + 1));
         match simulation::run(definition, position, seeds) {
-            Ok((simulation, finding)) => Report(Some(Box::new((case, simulation, finding)))),
+            Ok((simulation, finding)) => {
+                Report { position, result: Some(Box::new((case, simulation, finding))) }
+            }
             Err(reason) => case.refuse(&reason),
+        }
+    }
+
+    /// The verdict. A test that reads it must itself fail if it expects another.
+    ///
+    /// # Panics
+    /// In a node, if the test itself has not read this verdict before that node's cluster.
+    #[must_use = "a report whose verdict is read no longer asserts that it holds"]
+    pub fn verdict(&self) -> verdict::Verdict {
+        match self.result.as_deref() {
+            Some((_, _, finding)) => verdict::read(self.position, &finding.verdict),
+            None => verdict::of_earlier(self.position).expect("a node does what its test has done"),
         }
     }
 
@@ -43,22 +65,24 @@ impl Report {
 
     #[track_caller]
     fn assert_pass(&mut self) {
-        let Some((case, simulation, finding)) = self.0.take().map(|parts| *parts) else { return };
+        let Some((case, simulation, finding)) = self.result.take().map(|parts| *parts) else {
+            return;
+        };
         let related = (finding.verdict == Verdict::Holds).then(|| simulation.replay_related());
         let finding = match related.transpose() {
             Ok(failure) => failure.flatten().unwrap_or(finding),
             Err(reason) => case.refuse(&reason),
         };
-        let report = Report(Some(Box::new((case, simulation, finding))));
-        report.assert(&|finding| finding.verdict == Verdict::Holds, "");
+        self.result = Some(Box::new((case, simulation, finding)));
+        self.assert(&|finding| finding.verdict == Verdict::Holds, "");
     }
 
-    /// Asserts that a run violates the [property](crate#properties) with this name.
+    /// Asserts that a run violates the [property](crate::property) with this name.
     ///
     /// # Panics
     /// If the verdict is anything else, including a violation of another property.
     #[track_caller]
-    pub fn assert_violated(self, property: &str) {
+    pub fn assert_violated(mut self, property: &str) {
         let is_expected = |finding: &Finding| {
             finding.verdict.violation().is_some_and(|it| it.property == property)
         };
@@ -70,7 +94,7 @@ impl Report {
     /// # Panics
     /// If the verdict is anything else, including a panic with another message.
     #[track_caller]
-    pub fn assert_panics(self, expected: &str) {
+    pub fn assert_panics(mut self, expected: &str) {
         let is_expected = |finding: &Finding| {
             let trace = finding.trace.as_ref().filter(|_| finding.verdict.violation().is_some());
             trace.and_then(|it| it.run.panic()).is_some_and(|(_, it)| it.message.contains(expected))
@@ -80,8 +104,8 @@ impl Report {
 
     /// Ends the test case. A failure's message begins with `expectation`.
     #[track_caller]
-    fn assert(mut self, is_expected: &dyn Fn(&Finding) -> bool, expectation: &str) {
-        let Some((case, mut simulation, finding)) = self.0.take().map(|parts| *parts) else {
+    fn assert(&mut self, is_expected: &dyn Fn(&Finding) -> bool, expectation: &str) {
+        let Some((case, mut simulation, finding)) = self.result.take().map(|parts| *parts) else {
             return;
         };
         if !is_expected(&finding) {
@@ -99,10 +123,32 @@ impl Report {
     }
 }
 
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some((_, simulation, finding)) = self.result.as_deref() else { return Ok(()) };
+        let violated = finding.trace.iter().filter(|_| finding.verdict.violation().is_some());
+        let mut notes = finding.notes.clone();
+        notes.extend(violated.flat_map(|trace| explanation(&simulation.test, trace)));
+        f.write_str(&failure::text(&finding.heading, &notes, &[]))
+    }
+}
+
+impl fmt::Debug for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
 impl Drop for Report {
     fn drop(&mut self) {
-        if !std::thread::panicking() {
-            self.assert_pass();
+        let Some((_, _, finding)) = self.result.as_deref().filter(|_| !std::thread::panicking())
+        else {
+            return;
+        };
+        // A pass still has to replay the traces of related clusters.
+        match verdict::is_read(self.position) && finding.verdict != Verdict::Holds {
+            true => self.assert(&|_| true, ""),
+            false => self.assert_pass(),
         }
     }
 }

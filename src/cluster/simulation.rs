@@ -3,14 +3,15 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 use std::{env, thread};
 
 use seedbed_libtest::commands::quoted_path;
 use seedbed_libtest::listed_tests;
 use seedbed_libtest::package::{self, Package};
 use seedbed_libtest::variables::{self, Keep};
-use seedbed_programs::harness::campaign;
-use seedbed_programs::harness::report::Report;
+use seedbed_programs::harness::campaign::{self, Campaign};
+use seedbed_programs::harness::report::notes_on;
 use seedbed_programs::harness::show::Show;
 use seedbed_programs::harness::store::Saved;
 use seedbed_programs::harness::summary::Summarize;
@@ -48,6 +49,16 @@ impl Drop for Simulation {
     fn drop(&mut self) {
         SIMULATIONS.fetch_sub(1, Ordering::Relaxed);
     }
+}
+
+/// The seeds that a test asks for.
+pub(crate) enum Seeds {
+    /// These seeds, unless a variable asks for others.
+    Range(Range<u64>),
+    /// The seeds from 0 on for this long, unless a variable asks for others.
+    Lasting(Duration),
+    /// These seeds, whatever the variables say.
+    Fixed(Vec<u64>),
 }
 
 /// Where the run of a finding comes from.
@@ -131,7 +142,7 @@ fn requested_replay(
 pub(crate) fn run(
     definition: &Definition,
     position: u32,
-    seeds: Range<u64>,
+    seeds: Seeds,
 ) -> Result<(Simulation, Finding), String> {
     let package = Package::current();
     let origin = running_test(&package, position)?;
@@ -173,14 +184,22 @@ pub(crate) fn jobs() -> usize {
 }
 
 impl Simulation {
-    fn run_seeds(&self, own: Range<u64>) -> Result<Finding, String> {
-        let (budget, requested) = (variables::budget(), variables::seeds());
+    fn run_seeds(&self, seeds: Seeds) -> Result<Finding, String> {
+        let (own, budget, list) = match seeds {
+            Seeds::Range(own) => (own, variables::budget(), None),
+            Seeds::Lasting(time) => (0..0, variables::budget().or(Some(time)), None),
+            Seeds::Fixed(list) if list.contains(&u64::MAX) => {
+                return Err("a seed must be less than `u64::MAX`".to_owned());
+            }
+            Seeds::Fixed(list) => (0..0, None, Some(list)),
+        };
+        let requested = variables::seeds().filter(|_| list.is_none());
         let is_one_seed = requested.as_ref().is_some_and(|seeds| seeds.end - seeds.start == 1);
         let seeds = requested.unwrap_or(if budget.is_some() { own.start..u64::MAX } else { own });
         let options = campaign::Options { seeds, budget, repeat: None, jobs: jobs() };
-        let Report { campaign, mut notes, .. } =
-            Report::of_seeds(&self.test, &self.commands, &options, &Progress::hidden())?;
-        let summary = &campaign.summary;
+        let (progress, list) = (&Progress::hidden(), list.as_deref());
+        let campaign = Campaign::run_listed(&self.test, &self.commands, &options, progress, list)?;
+        let (summary, mut notes) = (&campaign.summary, notes_on(&campaign.summary));
         let (verdict, heading) = match &campaign.shown {
             // A single seed need not have each kind of fault, or reach each assertion.
             Some(trace) if is_one_seed && summary.totals.ending.is_none() => {

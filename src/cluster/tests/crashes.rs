@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, Write};
 
-use seedbed_cluster::{Client, Cluster, CrashTest, Fault};
+use seedbed_cluster::{Client, Cluster, CrashTest, Fault, FileSystem};
 
 use crate::service::{PORT, ask, count, serve, short};
 
@@ -48,8 +48,8 @@ fn a_replaced_file_needs_a_sync_of_itself_and_one_of_its_folder() {
     replacing([false, false]).without_power_loss().assert_holds();
     replacing([true, false]).assert_fails("the promise is broken");
     replacing([false, true]).assert_fails("the file is damaged");
-    replacing([false, true]).posix_file_system().assert_fails("the file is damaged");
-    replacing([true, true]).posix_file_system().assert_holds();
+    replacing([false, true]).file_system(FileSystem::Posix).assert_fails("the file is damaged");
+    replacing([true, true]).file_system(FileSystem::Posix).assert_holds();
 }
 
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]

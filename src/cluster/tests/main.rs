@@ -1,6 +1,8 @@
 //! Tests of `seedbed-cluster`. The services on axum and the races are in `sim-tests/services`.
 
 mod crashes;
+mod definitions;
+mod deployments;
 mod from_cargo;
 mod histories;
 mod oracles;

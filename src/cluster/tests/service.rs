@@ -31,8 +31,13 @@ pub async fn serve(node: Node, handle: impl Fn(&str) -> String + Clone + Send + 
 
 /// The answer of the server `s1` to `request`, if it comes within 300 ms.
 pub async fn ask(request: &str) -> Option<String> {
+    ask_at("s1", request).await
+}
+
+/// The answer of the server `host` to `request`, if it comes within 300 ms.
+pub async fn ask_at(host: &str, request: &str) -> Option<String> {
     let exchange = async {
-        let mut stream = BufReader::new(TcpStream::connect(("s1", PORT)).await.ok()?);
+        let mut stream = BufReader::new(TcpStream::connect((host, PORT)).await.ok()?);
         stream.write_all(format!("{request}\n").as_bytes()).await.ok()?;
         stream.lines().next_line().await.ok()?
     };

@@ -1,29 +1,16 @@
 //! The settings of a cluster's test: the options of the command line, and else those of its file.
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
+use seedbed::cli::extension::size;
 use seedbed_support::spelling::hint;
 
-use super::options::is_given;
+use super::options::{cpu_limit, is_given};
+use crate::harness::limits::Limits;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::servers::cluster::Source;
 use crate::servers::file::{self, File};
+use crate::servers::options::{LIMITS, OPTIONS};
 use crate::servers::overrides;
-
-/// The options of `test` that the table `[options]` of a cluster file may set.
-const OPTIONS: [&str; 12] = [
-    "time-limit",
-    "rate",
-    "latency",
-    "latency-dist",
-    "nemesis",
-    "nemesis-interval",
-    "nemesis-targets",
-    "partition-kinds",
-    "availability",
-    "key-count",
-    "max-txn-length",
-    "max-writes-per-key",
-];
 
 /// The options of `test` that apply only to programs, each with the reason why a cluster refuses
 /// it.
@@ -53,8 +40,9 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
     }
     let File { options: defaults, fault: commands, .. } =
         File::parse(&source.text).map_err(|reason| source.error(reason))?;
-    if let Some(key) = defaults.keys().find(|key| !OPTIONS.contains(&key.as_str())) {
-        let unknown = || format!("`[options]` has no key `{key}`; {}", hint(key, "keys", OPTIONS));
+    let keys = [&OPTIONS[..], &LIMITS].concat();
+    if let Some(key) = defaults.keys().find(|key| !keys.contains(&key.as_str())) {
+        let unknown = || format!("`[options]` has no key `{key}`; {}", hint(key, "keys", keys));
         return Err(source.error(overrides::misplaced(key, "[options]").unwrap_or_else(unknown)));
     }
     let arguments = OPTIONS.iter().filter_map(|option| {
@@ -83,4 +71,17 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
         }
     }
     Ok(settings)
+}
+
+/// The `limits` of the command line `matches`, with the defaults of the file's `[options]`.
+pub fn limits(source: &Source, matches: &ArgMatches, limits: Limits) -> Result<Limits, String> {
+    let defaults = File::parse(&source.text).map_err(|reason| source.error(reason))?.options;
+    let [cpu, memory] = LIMITS.map(|key| {
+        defaults.get(key).filter(|_| !is_given(matches, &key.replace('-', "_"))).map(file::plain)
+    });
+    let wrong = |reason| source.error(format!("a limit in `[options]`: {reason}"));
+    Ok(Limits {
+        cpu_max: cpu.map_or(Ok(limits.cpu_max), |text| cpu_limit(&text)).map_err(wrong)?,
+        memory_max: memory.map_or(Ok(limits.memory_max), |text| size(&text)).map_err(wrong)?,
+    })
 }

@@ -159,5 +159,6 @@ pub fn cluster_test(options: &TestOptions, matches: &ArgMatches) -> Result<serve
     };
     let source = Source::read(path.as_ref(), &options.set)?;
     let settings = cluster_settings::of(&source, matches)?;
-    servers::Test::new(Cluster::new(source, &settings)?, settings, options.limits())
+    let limits = cluster_settings::limits(&source, matches, options.limits())?;
+    servers::Test::new(Cluster::new(source, &settings)?, settings, limits)
 }

@@ -78,22 +78,38 @@ impl<T: Summarize> Campaign<T> {
         options: &Options,
         progress: &Progress,
     ) -> Result<Campaign<T>, String> {
+        Campaign::run_listed(test, programs, options, progress, None)
+    }
+
+    /// Like [`run`](Self::run), but a `list` of seeds replaces the range of the options.
+    pub fn run_listed(
+        test: &T,
+        programs: &T::Programs,
+        options: &Options,
+        progress: &Progress,
+        list: Option<&[u64]>,
+    ) -> Result<Campaign<T>, String> {
         let first = options.seeds.start;
         let deadline = options.budget.map(|budget| Instant::now() + budget);
         let work = |index: usize| {
             let runs = options.repeat.or(index.is_multiple_of(REPEATED_ONE_IN).then_some(2));
-            run_seed(test, programs, first + index as u64, runs)
+            run_seed(test, programs, list.map_or(first + index as u64, |list| list[index]), runs)
         };
         let summary = Summary {
             subject: test.subject(programs),
             settings: test.settings().clone(),
-            totals: Totals { seeds: first..first, ..Totals::default() },
+            totals: Totals {
+                seeds: first..first,
+                listed_seeds: list.map(|_| Vec::new()),
+                ..Totals::default()
+            },
         };
         let mut campaign = Campaign { summary, shown: None, shown_seed: first };
         let mut failure = None;
         // Runs in real time would slow each other down.
         let jobs = if test.is_deterministic() { options.jobs } else { 1 };
-        in_order(jobs, options.count() as usize, progress, work, |result| {
+        let count = list.map_or(options.count() as usize, <[u64]>::len);
+        in_order(jobs, count, progress, work, |result| {
             match result {
                 Ok(result) => campaign.add(result),
                 Err(reason) => failure = Some(reason),

@@ -127,7 +127,9 @@ impl<T: Summarize> Summary<T> {
     /// The first line of a report.
     pub fn heading(&self) -> String {
         let seeds = &self.totals.seeds;
-        let runs = format!("{} of the seeds {seeds:?}", counted(self.totals.runs(), "run"));
+        let all =
+            self.totals.listed_seeds.as_ref().map_or(format!("{seeds:?}"), |it| format!("{it:?}"));
+        let runs = format!("{} of the seeds {all}", counted(self.totals.runs(), "run"));
         let verdict = match self.verdict() {
             Verdict::Holds => format!("no violation in {runs}{}", self.reservations()),
             Verdict::Violated(violation) => {

@@ -78,6 +78,9 @@ pub struct Totals<S> {
     /// The lines that show how two runs of the last seed differ, if they do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub difference: Option<Vec<String>>,
+    /// The seeds that have run, if they were given as a list. Only the end of `seeds` is then used.
+    #[serde(skip)]
+    pub listed_seeds: Option<Vec<u64>>,
     /// The simulated time of all runs.
     pub microseconds: Time,
     /// The sum of the digests of the runs.
@@ -136,6 +139,7 @@ impl<S: Statistics> Totals<S> {
     pub fn add(&mut self, next: Totals<S>) {
         (self.seeds.end, self.ending, self.difference) =
             (next.seeds.end, next.ending, next.difference);
+        self.listed_seeds.iter_mut().for_each(|seeds| seeds.extend(next.seeds.clone()));
         self.add_outside_writes(next.outside_writes);
         for (kind, skipped) in next.skips {
             let runs = skipped.runs;
@@ -184,7 +188,10 @@ impl<S: Statistics> Totals<S> {
     }
 
     pub fn runs(&self) -> u64 {
-        self.seeds.end.saturating_sub(self.seeds.start)
+        match &self.listed_seeds {
+            Some(seeds) => seeds.len() as u64,
+            None => self.seeds.end.saturating_sub(self.seeds.start),
+        }
     }
 
     /// The number of vacuous runs.

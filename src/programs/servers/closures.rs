@@ -8,8 +8,10 @@ use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
-/// The property that no thread of a closure panics.
-pub const NO_PANIC: &str = "no node panics";
+/// The end of a sentence about a node that exits without [`Report::Start`], and the advice on it.
+pub const BEFORE_CLOSURE: &str = "before its closure begins. Each node runs the test's body again, \
+                                  in a folder of its own and without the test's variables, and \
+                                  must get to the same cluster";
 
 /// A line of JSON from the node of a closure.
 #[derive(Serialize, Deserialize)]

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use seedbed_supervisor::network::ipv6_of;
 use serde::{Deserialize, Serialize};
 
+use super::date::Date;
 use super::file::{self, File, FileSystem, duration};
 use super::nodes::{Member, members};
 pub use super::nodes::{Node, OWN_FOLDER, Role};
@@ -53,6 +54,9 @@ pub struct Cluster {
     pub recovery: Time,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     pub may_stay_unavailable: bool,
+    /// The number of servers that may stay down for good, while all clients must still be served.
+    pub may_stay_down: usize,
+    pub date: Date,
     /// The time for which a final call is repeated, and in which a step must end.
     pub step_timeout: Time,
     /// Whether nodes see several processors, and threads are preempted.
@@ -175,6 +179,21 @@ fn starvation(file: &File, front_end: FrontEnd) -> Result<Option<Time>, String> 
     }
 }
 
+/// Refuses a server that would join after the load, and one that waits for a server which joins.
+fn validate_joins(nodes: &[Node], settings: &Settings) -> Result<(), String> {
+    let [key, duration] =
+        [Setting::JoinsAt, Setting::Duration].map(|it| settings.front_end.name(it));
+    for node @ Node { name, .. } in nodes {
+        let mut awaited = node.server().into_iter().flat_map(|it| &it.after).map(|it| &nodes[*it]);
+        if node.joins_at() > Some(time::from_seconds(settings.time_limit)) {
+            return Err(format!("{name}: `{key}` must be within the `{duration}`"));
+        } else if let Some(late) = awaited.find(|other| other.joins_at().is_some()) {
+            return Err(format!("{name}: `after` names {}, which has `{key}`", late.name));
+        }
+    }
+    Ok(())
+}
+
 impl Cluster {
     /// The cluster of a cluster file.
     pub fn new(source: Source, settings: &Settings) -> Result<Cluster, String> {
@@ -207,6 +226,7 @@ impl Cluster {
             node.map_err(|why| format!("{}: {why}", member.name))
         });
         let mut nodes: Vec<Node> = nodes.collect::<Result<_, _>>()?;
+        validate_joins(&nodes, settings)?;
         let first_closure =
             nodes.iter().position(|node| node.program.is_closure()).unwrap_or_default();
         nodes
@@ -237,6 +257,8 @@ impl Cluster {
             required_assertions: file.required_assertions.clone(),
             file_system: file.file_system,
             may_stay_unavailable: file.may_stay_unavailable,
+            may_stay_down: file.may_stay_down.map_or(0, usize::from),
+            date: Date::of(file.date.as_ref())?,
             nodes,
             tasks,
             targets: Targets::new(&file.faults, &names[..faulty], servers, front_end)?,
@@ -248,6 +270,16 @@ impl Cluster {
         0..self.nodes.partition_point(|node| node.server().is_some())
     }
 
+    /// The indices of the servers that start before the load.
+    pub fn initial_servers(&self) -> impl Iterator<Item = usize> + Clone {
+        self.servers().filter(|server| self.nodes[*server].joins_at().is_none())
+    }
+
+    /// The indices of the servers that faults may hit.
+    pub fn faulty_servers(&self) -> Vec<usize> {
+        self.servers().filter(|server| self.targets.nodes.contains(server)).collect()
+    }
+
     /// The indices of the clients.
     pub fn clients(&self) -> Range<usize> {
         self.servers().end..self.nodes.partition_point(|node| !matches!(node.role, Role::Tasks))
@@ -256,7 +288,8 @@ impl Cluster {
     /// All commands that a test of the cluster may run, each with the index of its node.
     pub fn commands(&self) -> impl Iterator<Item = (usize, &[String])> {
         let of_nodes = self.nodes.iter().enumerate().flat_map(|(index, node)| {
-            node.setup.iter().chain([&node.program]).map(move |it| (index, &it.words[..]))
+            let all = node.setup.iter().chain([&node.program]).chain(node.upgrade());
+            all.map(move |it| (index, &it.words[..]))
         });
         let of_tasks = self.tasks.all.iter().map(|task| (task.node, &task.program.words[..]));
         of_nodes.chain(of_tasks).filter(|(_, command)| !command.is_empty())

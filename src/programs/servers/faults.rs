@@ -263,7 +263,7 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
     if settings.nemesis.contains(&Nemesis::Command) {
         if cluster.tasks.faults.is_empty() {
             return Err("`--nemesis command` needs a `[[fault]]` in the cluster file".into());
-        } else if !targets.nodes.iter().any(|node| cluster.servers().contains(node)) {
+        } else if cluster.faulty_servers().is_empty() {
             let request = Nemesis::Command.request(front_end);
             return Err(format!("`{request}` hits no server: all are spared"));
         }
@@ -298,8 +298,7 @@ fn draw_commands(
     if !settings.nemesis.contains(&Nemesis::Command) {
         return Vec::new();
     }
-    let mut servers = cluster.targets.nodes.clone();
-    servers.retain(|node| cluster.servers().contains(node));
+    let servers = cluster.faulty_servers();
     let (nemesis, nemesis_targets) = (vec![Nemesis::Pause], vec![Target::One]);
     let like_pauses =
         Settings { node_count: servers.len(), nemesis, nemesis_targets, ..settings.clone() };

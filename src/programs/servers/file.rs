@@ -10,6 +10,9 @@ use toml::Value;
 use crate::harness::settings::SECONDS_MAX;
 use crate::harness::time::{self, Time};
 
+/// The name of the machine of `[before-load]`.
+pub const BEFORE_LOAD: &str = "before-load";
+
 /// The contents of a cluster file, as they are written.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -26,6 +29,10 @@ pub struct File {
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_stay_unavailable: bool,
+    /// The number of servers that may stay down for good, while all clients must still be served.
+    pub may_stay_down: Option<u16>,
+    /// The date of the nodes' wall clocks when a run begins.
+    pub date: Option<Value>,
     /// The seconds for which a final call is repeated, and in which a step must end.
     pub step_timeout: Option<f64>,
     /// Whether nodes see several processors, and the threads of servers are preempted.
@@ -78,7 +85,7 @@ pub struct BeforeLoad {
 }
 
 /// The table `[leader]`: how the leader is found, and how many faults are aimed at it.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { log = \"became leader\" }")]
 pub struct Leader {
     /// A text that a server logs when it becomes the leader.
@@ -92,7 +99,7 @@ pub struct Leader {
 }
 
 /// A table `[[fault]]`: a fault that the user defines, and that hits one server.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UserFault {
     pub name: String,
@@ -140,6 +147,10 @@ pub struct Group {
     /// The servers that must be ready before the servers of this group first start.
     pub after: Option<Vec<String>>,
     pub on_exit: Option<OnExit>,
+    /// The seconds after the beginning of the load at which the servers of this group first start.
+    pub joins_at: Option<f64>,
+    /// The command with which a server restarts once the load has begun.
+    pub upgrade: Option<Command>,
     /// Whether the clients of this group choose their own calls, and print their history.
     pub own_history: Option<bool>,
     /// Whether the command runs a closure. Only the traces of older releases have this key.
@@ -148,7 +159,7 @@ pub struct Group {
 }
 
 /// The command of a node: a line that is split as a shell would, or a list of words.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(untagged, expecting = "a command must be a string, or a list of strings")]
 pub enum Command {
     Line(String),
@@ -170,7 +181,7 @@ impl Default for Command {
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { port = 6379 }")]
 pub struct Ready {
-    /// A port at which the server listens.
+    /// A port at which the server listens, or 0 for a worker that listens at none.
     pub port: Option<u16>,
     /// A text that a line of the server's log must contain. Only its first start must log it.
     pub log: Option<String>,

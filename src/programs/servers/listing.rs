@@ -91,7 +91,11 @@ pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
         Event::LostPages { node, pages } => {
             format!("on {}'s disk, {}", cluster.name_of(*node), aim::lost_pages(*pages))
         }
-        Event::Restart { node } => format!("{} restarts", cluster.name_of(*node)),
+        Event::Join { node } => format!("{} joins", cluster.name_of(*node)),
+        Event::Restart { node, is_upgrade: true } => {
+            format!("{} restarts with its upgrade", cluster.name_of(*node))
+        }
+        Event::Restart { node, .. } => format!("{} restarts", cluster.name_of(*node)),
         Event::Exit { node, how, .. } => {
             format!("{} {}", cluster.name_of(*node), excerpt(how, 200))
         }
@@ -183,7 +187,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     let mut restarts = BTreeMap::new();
     for timed in &run.events {
         let Timestamp { time, position } = timed.timestamp;
-        if let Event::Restart { node } = timed.event {
+        if let Event::Restart { node, .. } = timed.event {
             restarts.insert((node, time), position);
         }
     }

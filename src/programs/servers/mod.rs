@@ -36,10 +36,10 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `file`, `template`, `targets`, `overrides` | the definition of a cluster |
+//! | `file`, `options`, `date`, `template`, `targets`, `overrides` | the definition of a cluster |
 //! | `program`, `tasks`, `nodes`, `cluster` | that definition, once it is checked |
-//! | `revision`, `workload`, `faults`, `plan` | what a seed draws |
-//! | `closures`, `assertions` | what the nodes' own code reports |
+//! | `revision`, `workload`, `faults`, `permanent`, `plan` | what a seed draws |
+//! | `properties`, `closures`, `assertions` | what must hold, and what the nodes' own code reports |
 //! | `host`, `setup` | the programs and their folders |
 //! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
 //! | `history`, `verdict`, `summary` | what a run shows, and a range of seeds |
@@ -49,6 +49,7 @@
 mod assertions;
 pub mod closures;
 pub mod cluster;
+pub mod date;
 mod difference;
 mod faults;
 pub mod file;
@@ -57,10 +58,13 @@ mod history;
 mod host;
 mod listing;
 mod nodes;
+pub mod options;
 pub mod overrides;
 pub mod page;
+mod permanent;
 mod plan;
 mod program;
+pub mod properties;
 mod recovery;
 mod revision;
 mod run;
@@ -70,7 +74,7 @@ mod show;
 mod shrink;
 mod simulation;
 mod summary;
-mod targets;
+pub mod targets;
 mod tasks;
 pub mod template;
 mod trace;
@@ -117,6 +121,7 @@ impl Test {
     pub fn new(cluster: Cluster, settings: Settings, limits: Limits) -> Result<Test, String> {
         let workload = Workload::of(&cluster).map_err(|reason| cluster.error(reason))?;
         faults::validate(&cluster, &settings)?;
+        permanent::validate(&cluster, &settings)?;
         Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload, origin: None })
     }
 

@@ -44,6 +44,11 @@ pub struct Server {
     /// The indices of the servers that must be ready before this server first starts.
     pub after: Vec<usize>,
     pub on_exit: OnExit,
+    /// The time after the beginning of the load at which the server first starts, unless it starts
+    /// before the load.
+    pub joins_at: Option<Time>,
+    /// The program with which the server restarts once the load has begun.
+    pub upgrade: Option<Program>,
 }
 
 /// The part that a node plays in a test.
@@ -79,6 +84,14 @@ pub struct Node {
 impl Node {
     pub fn server(&self) -> Option<&Server> {
         if let Role::Server(server) = &self.role { Some(server) } else { None }
+    }
+
+    pub fn joins_at(&self) -> Option<Time> {
+        self.server()?.joins_at
+    }
+
+    pub fn upgrade(&self) -> Option<&Program> {
+        self.server()?.upgrade.as_ref()
     }
 }
 
@@ -180,10 +193,13 @@ impl Member<'_> {
     }
 
     fn role(&self, servers: &[&str], placeholders: &mut Placeholders) -> Result<Role, String> {
-        let Some(Group { ready, after, on_exit, own_history, .. }) = self.group else {
+        let Some(Group { ready, after, on_exit, joins_at, upgrade, own_history, .. }) = self.group
+        else {
             return Ok(Role::Tasks);
         };
-        if !self.is_server {
+        if !self.is_server && (joins_at.is_some() || upgrade.is_some()) {
+            return Err("`joins-at` and `upgrade` are only for servers".into());
+        } else if !self.is_server {
             return match ready.is_some() || after.is_some() || on_exit.is_some() {
                 true => Err("`ready`, `after` and `on-exit` are only for servers".into()),
                 false if *own_history == Some(true) => Ok(Role::ClientWithHistory),
@@ -195,14 +211,17 @@ impl Member<'_> {
         let Some(Ready { port, log, timeout }) =
             ready.as_ref().filter(|ready| ready.port.is_some() || ready.log.is_some())
         else {
-            return Err("a server needs `ready = { port = N }`, or `{ log = \"TEXT\" }`".into());
+            let advice = "A worker that listens at no port has the port 0";
+            return Err(format!(
+                "a server needs `ready = {{ port = N }}`, or `{{ log = \"TEXT\" }}`. {advice}"
+            ));
         };
         let after = after.iter().flatten().map(|name| {
             let unknown = |_| format!("`after` names `{name}`, which is no server above this one");
             targets::index_of(name, servers).map_err(unknown)
         });
         Ok(Role::Server(Server {
-            port: *port,
+            port: port.filter(|port| *port != 0),
             log: log.as_ref().map(|text| placeholders.fill(text)).transpose()?,
             timeout: duration(
                 self.front_end.name(Setting::ReadyTimeout),
@@ -210,6 +229,10 @@ impl Member<'_> {
             )?,
             after: after.collect::<Result<_, _>>()?,
             on_exit: on_exit.unwrap_or_default(),
+            joins_at: joins_at
+                .map(|it| duration(self.front_end.name(Setting::JoinsAt), it))
+                .transpose()?,
+            upgrade: upgrade.as_ref().map(|it| Program::new(it, placeholders)).transpose()?,
         }))
     }
 

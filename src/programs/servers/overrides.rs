@@ -7,8 +7,15 @@ use super::targets;
 use crate::harness::points::SPARED_POINTS;
 
 /// The top-level keys of a cluster file that `--set` may change.
-const KEYS: [&str; 6] =
-    ["file-system", "may-stay-unavailable", "model", "operations", "preemptions", "recovery"];
+const KEYS: [&str; 7] = [
+    "date",
+    "file-system",
+    "may-stay-unavailable",
+    "model",
+    "operations",
+    "preemptions",
+    "recovery",
+];
 
 /// The message for a top-level `key` that a file has in `table`; `None` for any other key.
 pub fn misplaced(key: &str, table: &str) -> Option<String> {
@@ -38,6 +45,7 @@ pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
     }
     let takes = |what: &str| format!("`--set {key}` takes {what}");
     match key.replace('_', "-").as_str() {
+        "date" => file.date = Some(value.into()),
         "file-system" => {
             let parsed = toml::Value::from(value).try_into();
             file.file_system = parsed.map_err(|_| takes("`posix` or `journaled`"))?;

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::cluster::{Cluster, Role};
 use super::faults::{self, Fault};
+use super::permanent;
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
 use crate::harness::plan::{self, Period, PlannedFault};
@@ -191,6 +192,7 @@ impl Plan {
             (faults::draw(cluster, settings, seed, duration), &cluster.targets);
         let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
         let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
+        permanent::add(cluster, settings, seed, duration, &mut faults);
         Plan {
             seed,
             clients: cluster.clients().collect(),

@@ -3,13 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster::{Cluster, Role};
+use super::properties::SERVES_CALLS;
 use super::run::{Call, Run};
 use crate::harness::front_end::Setting;
 use crate::harness::time::{self, MILLISECOND, SECOND, Time};
 use crate::harness::verdict::{Outcome, Violation};
-
-/// The name of the property.
-pub const SERVES_CALLS: &str = "the cluster serves calls when it has no fault";
 
 /// The time from the start of the clients to the load. A client with its own history is so much
 /// early.
@@ -126,10 +124,16 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     let last = &run.calls[outage.call];
     let (client, operation) = (cluster.name_of(last.client), last.function());
     let is_own_success = |call: &&Call| call.client == last.client && call.has_succeeded();
+    let gone = Vec::from_iter(run.killed_for_good().into_keys().map(|it| cluster.name_of(it)));
     let faults = match run.end_of_faults() {
         _ if let Some(machine) = run.not_undone => {
             format!("The `undo` of `{}` no longer exits with 0", cluster.name_of(machine))
         }
+        Some(end) if !gone.is_empty() => format!(
+            "After {}, the only fault is the absence of {}",
+            time::shown(end),
+            gone.join(" and ")
+        ),
         Some(end) => format!("All faults have ended at {}", time::shown(end)),
         None => "The run has no fault".to_owned(),
     };
@@ -137,7 +141,10 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     let mut latest = closing.iter().rev().filter(is_own_success);
     let is_stale = !last.writes() && latest.next().is_some_and(|call| !call.writes());
     let setting = cluster.front_end.name(Setting::MayStayUnavailable);
-    let mut advice = format!(" If it need not recover, set `{setting}`.");
+    let mut advice = match cluster.may_stay_down {
+        0 => format!(" If it need not recover, set `{setting}`."),
+        _ => String::new(),
+    };
     let failure = if let Some(write) = latest.find(|call| is_stale && call.writes()) {
         advice = " Otherwise it has lost that write.".to_owned();
         let time = time::shown(write.last_time());

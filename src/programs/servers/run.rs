@@ -70,6 +70,13 @@ pub enum Event {
     },
     Restart {
         node: usize,
+        /// Whether the server runs its `upgrade` for the first time.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_upgrade: bool,
+    },
+    /// A server starts that has been left out before the load.
+    Join {
+        node: usize,
     },
     /// A node's process has ended without a fault that kills it, as the clause `how` describes.
     Exit {
@@ -210,7 +217,8 @@ impl Event {
             Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.nodes(),
             Event::DiskChanges { node, .. }
             | Event::LostPages { node, .. }
-            | Event::Restart { node }
+            | Event::Restart { node, .. }
+            | Event::Join { node }
             | Event::Leader { node }
             | Event::Switch { node, .. }
             | Event::InputEnds { node }
@@ -352,10 +360,24 @@ impl Run {
         self.events[index..].iter().find(is_end).map(|end| end.timestamp)
     }
 
-    /// The time at which the last fault has ended or been undone, if any has.
+    /// The nodes that a fault keeps down at the end of the run, each with the time of that fault.
+    pub fn killed_for_good(&self) -> BTreeMap<usize, Time> {
+        let mut all = BTreeMap::new();
+        for (index, timed) in self.events.iter().enumerate() {
+            if let Event::FaultBegins(Fault::Crash(node) | Fault::PowerLoss(node)) = timed.event
+                && self.end_of_fault(index).is_none()
+            {
+                all.insert(node, timed.timestamp.time);
+            }
+        }
+        all
+    }
+
+    /// The time at which the last fault has ended, been undone, or killed a node for good.
     pub fn end_of_faults(&self) -> Option<Time> {
         let is_end = |timed: &&TimedEvent| matches!(timed.event, Event::FaultEnds(_));
-        self.events.iter().rfind(is_end).map(|end| end.timestamp.time).max(self.last_undo)
+        let end = self.events.iter().rfind(is_end).map(|end| end.timestamp.time);
+        end.max(self.last_undo).max(self.killed_for_good().into_values().max())
     }
 
     /// The sentences on what may have kept the calls of this run from succeeding.

@@ -12,6 +12,7 @@ use seedbed_supervisor::local::{Devices, OutsideFiles, Tracer, with_tracer};
 use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
 
+use super::closures::{BEFORE_CLOSURE, Report};
 use super::cluster::Cluster;
 use super::host::{self, Commands, Prepared};
 use super::program::Program;
@@ -100,9 +101,19 @@ impl Setup<'_> {
             Ok(process) => process,
             Err(error) => return Ending::of_start(error, PATIENCE).map_err(cannot_start),
         };
-        process.set_clock_offset(CLOCK_OFFSET);
-        let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |_| GO_ON)
-            .map_err(|why| format!("is {why}"))?;
+        process.set_clock_offset(self.cluster.date.offset() + CLOCK_OFFSET);
+        let mut has_begun = !program.is_closure();
+        let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |output| {
+            // The standard output of a closure has only its reports, and the lines of libtest.
+            for line in output.stdout.extract_if(.., |_| program.is_closure()) {
+                has_begun |= matches!(serde_json::from_str(&line), Ok(Report::Start));
+            }
+            GO_ON
+        })
+        .map_err(|why| format!("is {why}"))?;
+        if ending.is_success() && !has_begun {
+            return Err(format!("exits {BEFORE_CLOSURE}"));
+        }
         inputs.extend(namespace.inputs());
         Ok(ending)
     }

@@ -91,6 +91,10 @@ enum Pending {
     Start {
         node: usize,
     },
+    /// The time has come for a server that joins during the load.
+    Join {
+        node: usize,
+    },
     /// The time is over in which a server had to get ready.
     ReadyTimeout {
         node: usize,
@@ -373,6 +377,7 @@ impl<'a> Simulation<'a> {
     fn handle(&mut self, pending: Pending) -> Progress {
         match pending {
             Pending::Start { node } => self.start(node)?,
+            Pending::Join { node } => self.join(node)?,
             Pending::ReadyTimeout { node } => self.check_readiness(node)?,
             Pending::EndOfBoot => self.end_first_boot()?,
             Pending::Wake { node } => self.step(node)?,
@@ -417,6 +422,12 @@ impl<'a> Simulation<'a> {
         self.note_servers_on_loopback();
         for client in &plan.clients {
             self.schedule_first_start(*client);
+        }
+        for node in self.cluster.servers() {
+            if let Some(time) = self.cluster.nodes[node].joins_at() {
+                // Shrinking may have shortened the load.
+                self.schedule(origin + time.min(plan.duration), Pending::Join { node });
+            }
         }
         for (index, planned) in plan.faults.iter().enumerate() {
             if !matches!(planned.fault, Fault::ClockSkew { .. }) {
@@ -481,7 +492,7 @@ impl<'a> Simulation<'a> {
         let is_checked = self.test.revision >= Revision::Recovery
             && !self.cluster.may_stay_unavailable
             && !self.plan.is_cut
-            && !self.faults.iter().any(|(_, fault)| fault.kills());
+            && self.killed_nodes().len() <= self.cluster.may_stay_down;
         let outages = match is_checked {
             true => recovery::outages(self.cluster, &self.run, &|client| self.is_excused(client)),
             false => Vec::new(),

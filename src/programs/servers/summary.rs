@@ -37,6 +37,12 @@ pub struct Subject {
     /// The messages of the assertions that must each hold in some run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     required_assertions: Vec<String>,
+    /// The servers that have an `upgrade`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    upgradable: Vec<String>,
+    /// Whether the cluster must serve its clients while a server stays down.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    tolerates_absence: bool,
 }
 
 /// The runs in which something has happened to one node.
@@ -117,6 +123,12 @@ pub struct Statistics {
     /// The faults of the user whose command has failed, and the search for the leader if it has.
     #[serde(default)]
     failed_tasks: ByNode,
+    /// The servers that have restarted with their `upgrade`, in the runs with a verdict.
+    #[serde(default)]
+    upgraded: ByNode,
+    /// The nodes that a fault has kept down to the end, in the runs with a verdict.
+    #[serde(default)]
+    stayed_down: ByNode,
     /// The number of faults for which the leader was found.
     #[serde(default)]
     aimed: u64,
@@ -140,6 +152,8 @@ impl totals::Statistics for Statistics {
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         self.exited.add(next.exited);
         self.left.add(next.left);
+        self.upgraded.add(next.upgraded);
+        self.stayed_down.add(next.stayed_down);
         self.stopped.add(next.stopped);
         self.unreached.add(next.unreached);
         self.unstopped.add(next.unstopped);
@@ -161,11 +175,14 @@ impl Summarize for Test {
                 .iter()
                 .any(|it| self.settings.nemesis.contains(it));
         let has_leader = can_be_aimed && self.cluster.tasks.leader.is_some();
+        let upgradable = self.cluster.nodes.iter().filter(|node| node.upgrade().is_some());
         Subject {
             name: self.cluster.source.name(),
             set: self.cluster.source.set.clone(),
             has_leader,
             required_assertions: self.cluster.required_assertions.clone(),
+            upgradable: upgradable.map(|node| node.name.clone()).collect(),
+            tolerates_absence: self.cluster.may_stay_down > 0,
         }
     }
 
@@ -216,6 +233,12 @@ impl Summarize for Test {
         run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
         run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
         totals.count_points(&run.points.0);
+        if *verdict == Verdict::Holds {
+            let upgrades =
+                events().filter(|it| matches!(it, Event::Restart { is_upgrade: true, .. }));
+            totals.statistics.upgraded = of_run(&mut upgrades.flat_map(Event::nodes));
+            totals.statistics.stayed_down = of_run(&mut run.killed_for_good().into_keys());
+        }
         for (message, is_tested) in &run.assertions {
             let runs = totals.evaluated * u64::from(*is_tested);
             totals.statistics.assertions.insert(message.clone(), runs);
@@ -260,6 +283,8 @@ impl Summarize for Test {
             return Some(Verdict::vacuous(Skip::AssertionNeverHolds, reason));
         }
         let name = |setting| settings.front_end.name(setting);
+        let Statistics { upgraded, stayed_down, .. } = &totals.statistics;
+        let never_upgraded = subject.upgradable.iter().find(|it| !upgraded.0.contains_key(*it));
         let reason = match settings.nemesis.iter().find(|kind| !totals.has_tested(**kind)) {
             _ if subject.has_leader && totals.statistics.aimed == 0 => format!(
                 "no fault hits the leader: `{}` has found none, or only spared ones",
@@ -269,6 +294,12 @@ impl Summarize for Test {
                 "no `{}` is tested: none exits with 0 before a call that succeeds",
                 name(Setting::CustomFault)
             ),
+            None if let Some(server) = never_upgraded => format!(
+                "the `upgrade` of {server} never runs: that needs a fault which restarts it"
+            ),
+            None if subject.tolerates_absence && stayed_down.0.is_empty() => {
+                format!("`{}` is not tested: no server stays down", name(Setting::MayStayDown))
+            }
             Some(Nemesis::DiskError) => NO_DISK_ERROR.to_owned(),
             kind => format!(
                 "no {} is tested: none hits a node or a packet before a call that succeeds{}",
@@ -359,6 +390,8 @@ impl Summarize for Test {
         let faults = Vec::from_iter(faults.chain(at_leader));
         lines.extend((!faults.is_empty()).then(|| format!("faults: {}", faults.join(", "))));
         lines.extend(totals.points.line());
+        lines.extend(totals.statistics.upgraded.notes(|name| format!("{name} is upgraded")));
+        lines.extend(totals.statistics.stayed_down.notes(|name| format!("{name} stays down")));
         if unsynced > 0 {
             let unsynced = counted(unsynced, "unsynced operation");
             lines.push(format!("power losses undo {undone} of {unsynced}"));
@@ -390,6 +423,8 @@ impl Summarize for Test {
             "exited": totals.statistics.exited,
             "left": totals.statistics.left,
             "stopped": totals.statistics.stopped,
+            "stayed_down": totals.statistics.stayed_down,
+            "upgraded": totals.statistics.upgraded,
             "unreached": totals.statistics.unreached,
             "unstopped": totals.statistics.unstopped,
             "unflushed": totals.statistics.unflushed,

@@ -4,15 +4,13 @@
 
 use std::net::Ipv4Addr;
 
-use super::file::{self, Command, File, duration};
+use super::file::{self, BEFORE_LOAD, Command, File, duration};
 use super::program::Program;
 use super::template::Placeholders;
 use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::settings::Nemesis;
 use crate::harness::time::Time;
 
-/// The name of the machine of `[before-load]`.
-const BEFORE_LOAD: &str = "before-load";
 /// The name of the machine of `[leader]`.
 const LEADER: &str = "leader";
 /// The default of `timeout`.

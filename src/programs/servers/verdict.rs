@@ -23,10 +23,15 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
         Some(Stop::Unusable(reason)) => Err(reason),
         None => Ok(match of_calls(test, run)? {
             Verdict::Vacuous { reason, kind } if kind != Skip::FaultNeverHappens => {
-                Verdict::vacuous(
-                    kind,
-                    [vec![reason], run.obstacles(&test.cluster)].concat().join(". "),
-                )
+                let mut sentences = [vec![reason], run.obstacles(&test.cluster)].concat();
+                if run.packets > 0 && run.calls.iter().all(|call| call.outcome() != Outcome::Ok) {
+                    sentences.push(format!(
+                        "The nodes' date is {}: if a certificate or a token is not valid then, \
+                         set `date`",
+                        test.cluster.date
+                    ));
+                }
+                Verdict::vacuous(kind, sentences.join(". "))
             }
             verdict => verdict,
         }),

@@ -35,7 +35,8 @@ impl Simulation<'_> {
         let relies_on_others = |other: usize| {
             self.cluster.nodes[other].server().is_some_and(|server| !server.after.is_empty())
         };
-        let mut unready = self.cluster.servers().filter(|other| !is_ready(*other)).peekable();
+        let mut unready =
+            self.cluster.initial_servers().filter(|other| !is_ready(*other)).peekable();
         self.phase != Phase::Startup
             || !is_ready(node)
             || self.end_of_boot.is_some()

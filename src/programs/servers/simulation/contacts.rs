@@ -69,12 +69,17 @@ impl Simulation<'_> {
         !self.cluster.servers().is_empty() && !self.contacts.last_data.iter().any(is_answer)
     }
 
+    /// The nodes that a crash, a power loss or a disk error hits now.
+    pub(super) fn killed_nodes(&self) -> BTreeSet<usize> {
+        self.faults.iter().filter(|(_, it)| it.kills()).flat_map(|(_, it)| it.nodes()).collect()
+    }
+
     /// Whether `client` has talked to a server that is down for good, while another client is
-    /// served.
+    /// served. With `may-stay-down`, a fault that keeps a server down is no excuse.
     pub(super) fn is_excused(&self, client: usize) -> bool {
         let is_gone = |server: usize| {
             let is_killed =
-                self.faults.iter().any(|(_, it)| it.kills() && it.nodes().contains(&server));
+                self.cluster.may_stay_down == 0 && self.killed_nodes().contains(&server);
             (is_killed || self.machines[server].life.has_left())
                 && self.contacts.last_data.contains_key(&[client, server])
         };

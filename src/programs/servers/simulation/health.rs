@@ -10,17 +10,13 @@ use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::one_shot;
 use crate::harness::time::{self, SECOND, Time};
 use crate::harness::verdict::{STAYS_UP, Violation, WITHIN_LIMITS};
+use crate::servers::closures::BEFORE_CLOSURE;
 use crate::servers::cluster::Role;
 use crate::servers::faults::Fault;
 use crate::servers::file::OnExit;
+use crate::servers::properties::{CHECKS_PASS, RECOVERS};
 use crate::servers::revision::Revision;
 use crate::servers::run::Event;
-
-/// The property that a restarted server gets ready again.
-const RECOVERS: &str = "servers get ready after a restart";
-
-/// The property that a self-checking client exits with 0.
-const CHECKS_PASS: &str = "clients exit with 0";
 
 /// The end of the reason of a run that the supervisor may have spoilt.
 const SUPERVISOR_LIMIT: &str = "That may be a limit of the supervisor";
@@ -71,6 +67,10 @@ impl Simulation<'_> {
         let text = server.log.as_ref().filter(|_| !machine.has_logged_readiness);
         port.map(|port| format!("listen at port {port}"))
             .or_else(|| Some(format!("log \"{}\"", text?)))
+            .or_else(|| {
+                (server.port.is_none() && machine.stdout == Stdout::Libtest)
+                    .then(|| "begin its closure".to_owned())
+            })
     }
 
     pub(super) fn note_readiness(&mut self, node: usize) -> Progress {
@@ -135,6 +135,9 @@ impl Simulation<'_> {
         self.fail_if_unsupported(node, &description)?;
         Err(match self.phase {
             Phase::Startup if !self.aimer.has_struck() => {
+                if let starts @ 2.. = self.machines[node].starts {
+                    description += &format!(", in {starts} starts");
+                }
                 self.unusable(node, &format!("never gets ready: it {description}"))
             }
             _ if self.machines[node].starts == 1 => self.violation(RECOVERS, node, &description),
@@ -146,12 +149,7 @@ impl Simulation<'_> {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_own = !failure.is_supervisor_limit();
         if self.machines[node].stdout == Stdout::Libtest && is_own {
-            let description = format!(
-                "{how} before its closure begins. Each node runs the test's body again, in a \
-                 folder of its own and without the test's variables, and must get to the same \
-                 cluster"
-            );
-            return Err(self.unusable(node, &description));
+            return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));
         } else if matches!(definition.role, Role::Tasks) && is_own {
             return self.end_task(node, Some(failure));
         } else if self.cluster.is_self_checking(node) && *failure == Failure::Exited(0) {
@@ -168,9 +166,10 @@ impl Simulation<'_> {
             return Ok(());
         }
         let on_exit = match &definition.role {
-            Role::Server(server) if self.is_exit_judged(node) && !failure.is_resource_limit() => {
-                server.on_exit
-            }
+            _ if failure.is_resource_limit() => OnExit::Fail,
+            // A server may exit at its start because another one is not up yet.
+            Role::Server(server) if server.on_exit == OnExit::Restart => OnExit::Restart,
+            Role::Server(server) if self.is_exit_judged(node) => server.on_exit,
             Role::ClientWithHistory if *failure == Failure::Exited(0) => OnExit::StayDown,
             _ => OnExit::Fail,
         };
@@ -197,10 +196,12 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Whether an exit of the server `node` is judged. Before its first readiness and before any
+    /// Whether an exit of the server `node` is judged. Before its first readiness, the load and any
     /// fault, an exit means that the server can't be run.
     fn is_exit_judged(&self, node: usize) -> bool {
-        self.machines[node].has_been_ready || self.aimer.has_struck()
+        self.machines[node].has_been_ready
+            || self.aimer.has_struck()
+            || self.phase != Phase::Startup
     }
 
     /// The `Stop` for the `failure` of a node that had to keep running.

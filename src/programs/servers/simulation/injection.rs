@@ -39,9 +39,21 @@ impl Simulation<'_> {
         self.begin_fault(index, fault)
     }
 
-    /// Begins a fault, unless it is one of the user whose last command is still running.
+    /// Begins a fault, unless it is one of the user whose last command is still running, or it
+    /// needs the process of a server that is yet to join.
     pub(super) fn begin_fault(&mut self, index: usize, fault: Fault) -> Progress {
-        if matches!(fault, Fault::Command { index, .. } if self.is_busy_with(index)) {
+        let is_skipped = match fault {
+            Fault::Command { index, .. } if self.is_busy_with(index) => true,
+            Fault::Pause(node)
+            | Fault::Crash(node)
+            | Fault::PowerLoss(node)
+            | Fault::Command { node, .. } => {
+                self.cluster.nodes[node].joins_at().is_some()
+                    && !self.machines[node].life.is_scheduled()
+            }
+            _ => false,
+        };
+        if is_skipped {
             return Ok(());
         }
         self.faults.push((index, fault.clone()));
@@ -137,8 +149,8 @@ impl Simulation<'_> {
         undo.map_or(Ok(()), |task| self.queue_task(*task, Purpose::UndoFault { is_retry: false }))
     }
 
-    /// Sets a node's clock offset to the sum of its present skews and jumps. Also wakes the node,
-    /// since a thread may wait for a time of the wall clock.
+    /// Sets a node's clock to the cluster's date, with its present skews and jumps. Also wakes the
+    /// node, since a thread may wait for a time of the wall clock.
     pub(super) fn set_clock(&mut self, node: usize) {
         let offsets = self.faults.iter().map(|(_, fault)| match *fault {
             Fault::ClockSkew { node: hit, milliseconds }
@@ -149,7 +161,7 @@ impl Simulation<'_> {
             }
             _ => 0,
         });
-        let offset = offsets.sum();
+        let offset = self.cluster.date.offset() + offsets.sum::<i64>();
         if let Some(process) = self.machines[node].life.process_mut() {
             process.set_clock_offset(offset);
         }

@@ -69,6 +69,8 @@ pub struct Machine {
     pub folder: PathBuf,
     /// How often the node's process has been started.
     pub starts: u64,
+    /// Whether the server has restarted with its `upgrade`.
+    is_upgraded: bool,
     /// When the node's process was last started.
     pub started: Time,
     /// The time of the last denial before the node has got ready or printed an event, in the
@@ -155,6 +157,7 @@ impl Machine {
             namespace,
             folder,
             starts: 0,
+            is_upgraded: false,
             started: 0,
             last_harmless_denial: None,
             is_reached: false,
@@ -184,7 +187,7 @@ impl Simulation<'_> {
     /// load if all servers are ready.
     pub(super) fn start_next_servers(&mut self) -> Progress {
         let is_ready = |node: &usize| self.machines[*node].has_been_ready;
-        let servers = self.cluster.servers();
+        let servers = self.cluster.initial_servers();
         if servers.clone().all(|node| is_ready(&node)) {
             return self.await_end_of_boot();
         }
@@ -203,6 +206,13 @@ impl Simulation<'_> {
         self.machines[node].life.change(Transition::Schedule);
         let delay = Random::new(self.plan.seed, ("start", node as u64)).below(START_SPAN);
         self.schedule(self.now + delay, Pending::Start { node });
+    }
+
+    /// Starts a server that has been left out before the load.
+    pub(super) fn join(&mut self, node: usize) -> Progress {
+        self.record(Event::Join { node });
+        self.machines[node].life.change(Transition::Schedule);
+        self.start(node)
     }
 
     pub(super) fn has(&self, fault: &Fault) -> bool {
@@ -239,7 +249,10 @@ impl Simulation<'_> {
             return Ok(());
         }
         let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
-        let program = task.map_or(&definition.program, |task| &task.program);
+        let upgrade =
+            definition.upgrade().filter(|_| machine.starts > 0 && self.phase != Phase::Startup);
+        let is_upgrade = upgrade.is_some() && !std::mem::replace(&mut machine.is_upgraded, true);
+        let program = task.map(|task| &task.program).or(upgrade).unwrap_or(&definition.program);
         let (limits, revision) = (self.test.limits, self.test.revision);
         let mut launch =
             self.commands.launch(self.cluster, (node, program), &machine.folder, revision);
@@ -264,7 +277,7 @@ impl Simulation<'_> {
             (self.now, false, None);
         self.work += START_WORK;
         if self.machines[node].starts > 1 && task.is_none() {
-            self.record(Event::Restart { node });
+            self.record(Event::Restart { node, is_upgrade });
         }
         self.await_readiness(node);
         if self.clients.contains_key(&node) {

@@ -6,12 +6,10 @@ use crate::harness::text::excerpt;
 use crate::harness::time;
 use crate::harness::verdict::Violation;
 use crate::servers::assertions::{self, Assertion};
-use crate::servers::closures::{NO_PANIC, Report};
+use crate::servers::closures::Report;
 use crate::servers::faults::Fault;
+use crate::servers::properties::{NO_PANIC, STEPS_END};
 use crate::servers::run::Event;
-
-/// The property that each step of a self-checking client ends, and so do its last checks.
-pub(super) const STEPS_END: &str = "steps end";
 
 /// The most assertions that a run records.
 const ASSERTIONS_MAX: usize = 100_000;

@@ -2,11 +2,11 @@
 
 use seedbed_supervisor::local::waiting_threads;
 
-use super::oracles::STEPS_END;
 use super::{Test, with_simulation};
 use crate::harness::stacks::{Stacks, Waiter};
 use crate::servers::Trace;
 use crate::servers::host::Commands;
+use crate::servers::properties::STEPS_END;
 
 /// The stacks of the run of `trace`; `None` if it needs none, or does not repeat.
 pub fn take_stacks(test: &Test, commands: &Commands, trace: &Trace) -> Option<Stacks> {

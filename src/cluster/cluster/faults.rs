@@ -1,0 +1,121 @@
+//! The methods of the builder that set the faults.
+
+use std::time::Duration;
+
+use seedbed_programs::harness::front_end::Setting;
+use seedbed_programs::servers::file;
+
+use super::Cluster;
+use crate::client::Object;
+use crate::fault::{Fault, FileSystem, PartitionKind, Target};
+use crate::program::strings;
+use crate::tasks::{CustomFault, Leader};
+
+/// The faults.
+impl<O: Object> Cluster<O> {
+    /// Adds kinds of fault. Each kind comes and goes about once in two seconds.
+    pub fn faults(self, faults: impl IntoIterator<Item = Fault>) -> Self {
+        faults.into_iter().fold(self, |cluster, fault| match fault {
+            Fault::Stop => cluster.custom_fault(CustomFault::signal("stop", "SIGTERM")),
+            _ => cluster.with(|it| it.settings.nemesis.push(fault.nemesis())),
+        })
+    }
+
+    /// Adds a fault of your own. All of these, and [`Fault::Stop`], come and go as one kind.
+    pub fn custom_fault(self, fault: CustomFault) -> Self {
+        self.with(|it| it.add_custom_fault(fault.0))
+    }
+
+    /// Says how the leader is found. Half of the partitions, pauses, stops, custom faults, and
+    /// crashes and power losses at random times are then aimed at it.
+    pub fn leader(self, leader: Leader) -> Self {
+        self.with(|it| it.file.leader = Some(leader.0))
+    }
+
+    /// Sets the mean duration of a fault, and the mean time between two of one kind. The default is
+    /// a second.
+    pub fn fault_interval(self, interval: Duration) -> Self {
+        self.with(|it| it.settings.nemesis_interval = interval.as_secs_f64())
+    }
+
+    /// Sets how many servers a pause, a crash or a power loss hits together. By default, that is
+    /// any number. The three kinds choose their servers independently, and may overlap.
+    pub fn fault_targets(self, targets: impl IntoIterator<Item = Target>) -> Self {
+        let targets = targets.into_iter().map(Target::of_settings).collect();
+        self.with(|it| it.settings.nemesis_targets = targets)
+    }
+
+    /// Sets the shapes of partitions. The default is all but `Bridge` and `OneWay`.
+    pub fn partition_kinds(self, kinds: impl IntoIterator<Item = PartitionKind>) -> Self {
+        let kinds = kinds.into_iter().map(PartitionKind::of_settings).collect();
+        self.with(|it| it.settings.partition_kinds = kinds)
+    }
+
+    /// Lets only these nodes pause, crash, lose power or have a wrong clock. They may include
+    /// clients. The default is all servers.
+    pub fn faulty_nodes(self, names: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.with(|it| it.targets(Setting::FaultyNodes).extend(strings(names)))
+    }
+
+    /// Spares the server `name` all faults but those of the network.
+    pub fn spare(self, name: impl Into<String>) -> Self {
+        self.with(|it| it.targets(Setting::SparedNodes).push(name.into()))
+    }
+
+    /// Lets the network's faults hit only these links: `a-b` for both directions, or `a->b` for
+    /// one. The default is all links.
+    pub fn faulty_links(self, links: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.with(|it| it.targets(Setting::FaultyLinks).extend(strings(links)))
+    }
+
+    /// Spares a link the network's faults: `a-b` for both directions, or `a->b` for one.
+    pub fn spare_link(self, link: impl Into<String>) -> Self {
+        self.with(|it| it.targets(Setting::SparedLinks).push(link.into()))
+    }
+
+    /// Aims no fault at this crash point, so that a known bug does not fail the test. `point` is a
+    /// [`CrashPoint`](crate::CrashPoint), or a point as a listing has it, such as `write log.4,
+    /// after remove log.2`.
+    pub fn spare_point(self, point: impl Into<String>) -> Self {
+        self.with(|it| it.targets(Setting::SparedPoints).push(point.into()))
+    }
+
+    /// Lets up to so many `servers` crash or lose power for good, in two of three seeds. Each
+    /// client must still be served after the recovery.
+    pub fn may_stay_down(self, servers: u16) -> Self {
+        self.with(|it| it.file.may_stay_down = Some(servers))
+    }
+
+    /// Never restarts the node `name` after a crash or a power loss. The cluster then need not
+    /// serve its clients: to require that, use [`may_stay_down`](Self::may_stay_down).
+    pub fn crash_stop(self, name: impl Into<String>) -> Self {
+        self.with(|it| it.targets(Setting::CrashStop).push(name.into()))
+    }
+
+    /// Sets what a power loss may undo. The default is [`FileSystem::Journaled`].
+    pub fn file_system(self, model: FileSystem) -> Self {
+        let model = match model {
+            FileSystem::Journaled => file::FileSystem::Journaled,
+            FileSystem::Posix => file::FileSystem::Posix,
+        };
+        self.with(|it| it.file.file_system = model)
+    }
+
+    /// Lets a power loss undo all that POSIX allows.
+    #[deprecated = "use `file_system(FileSystem::Posix)`"]
+    pub fn posix_file_system(self) -> Self {
+        self.file_system(FileSystem::Posix)
+    }
+
+    /// Sets whether nodes see two processors, and threads are preempted, as they are by default.
+    /// Without that, a test is faster and finds few races.
+    pub fn preemptions(self, is_on: bool) -> Self {
+        self.with(|it| it.file.preemptions = is_on)
+    }
+
+    /// Sets for how long a preempted thread may stand still while the clock goes on, as on an
+    /// overloaded machine: from the default of 25 ms to a quarter of the step timeout.
+    pub fn starvation(self, time: Duration) -> Self {
+        self.with(|it| it.file.starvation = Some(time.as_secs_f64()))
+    }
+}
