@@ -195,7 +195,9 @@ fn count_with_index(syncs_data: bool) -> String {
 #[test]
 #[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
 fn the_disk_of_a_service_keeps_data_in_no_order() {
-    let simulate = |handle| counter(handle).faults([Fault::PowerLoss]).simulate(0..24);
+    // Preemptions would give each build other runs, and few runs lose just these bytes.
+    let cluster = |handle| counter(handle).faults([Fault::PowerLoss]).preemptions(false);
+    let simulate = |handle| cluster(handle).simulate(0..100);
     simulate(|_| count_with_index(false)).assert_panics("the index is ahead");
     simulate(|_| count_with_index(true)).assert_holds();
 }
