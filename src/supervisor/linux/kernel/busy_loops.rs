@@ -157,9 +157,10 @@ impl Kernel {
                 || self.is_ready(it)
                 || it.wake(&self.clock).is_some_and(|wake| wake <= self.clock.now() + SECOND)
         };
-        state
-            .is_starving
-            .store(self.threads.iter().any(|(other, it)| *other != id && could_run(it)), Relaxed);
+        let own = self.threads[&id].process;
+        let mut siblings =
+            self.threads.iter().filter(|(other, it)| **other != id && it.process == own);
+        state.is_starving.store(siblings.any(|(_, it)| could_run(it)), Relaxed);
         let LoopHeads { of_run, computation, .. } = &mut self.busy_loops;
         let Some(moment) = of_run.as_ref().and_then(|it| it.moment_for_new_loop(self.clock.now()))
         else {
