@@ -68,6 +68,9 @@ pub struct PlannedPreemption {
 pub struct PreemptionPoints {
     /// All such instructions, without callers.
     instructions: Vec<Site>,
+    /// For each kind in `SHARES`, the indices of its `instructions`: all of them, and those outside
+    /// Go's runtime.
+    by_kind: [[Vec<usize>; 2]; SHARES.len()],
     sync: SyncPoints,
     /// The busy loops of the coverage run, which no seed has to find again.
     pub busy_loops: Vec<Site>,
@@ -135,8 +138,17 @@ pub fn begin_round(coverage: &mut Coverage, number: usize) -> Vec<Preemption> {
 
 impl PreemptionPoints {
     pub fn of(coverage: &Coverage, busy_loops: &[Site]) -> PreemptionPoints {
+        let instructions = coverage.sites();
+        let by_kind = SHARES.map(|(kind, _)| {
+            let all = (0..instructions.len()).filter(|it| Some(instructions[*it].kind) == kind);
+            [
+                all.clone().collect(),
+                all.filter(|it| !is_in_go_runtime(&instructions[*it])).collect(),
+            ]
+        });
         PreemptionPoints {
-            instructions: coverage.sites(),
+            instructions,
+            by_kind,
             sync: SyncPoints::new(coverage.sync_points()),
             busy_loops: busy_loops.to_vec(),
         }
@@ -144,12 +156,6 @@ impl PreemptionPoints {
 
     pub fn count(&self) -> usize {
         self.instructions.len()
-    }
-
-    /// Draws one of the points for which `fits` holds, if there is any.
-    fn draw_site(&self, fits: &dyn Fn(&Site) -> bool, random: &mut Random) -> Option<Site> {
-        let sites = Vec::from_iter(self.instructions.iter().filter(|site| fits(site)));
-        sites.get(random.index(sites.len())).copied().cloned()
     }
 
     /// Draws all preemptions of a node that runs one closure. They take at most the time `budget`.
@@ -196,12 +202,12 @@ impl PreemptionPoints {
     /// Draws a preemption. `calm` is the time since the node's last long preemption, and the new
     /// one can be long only if that time is at least `CALM_FACTOR` times its duration.
     pub fn draw_by_kind(&self, random: &mut Random, calm: Time) -> Preemption {
-        let mut kinds = SHARES.iter().flat_map(|(kind, share)| (0..*share).map(|_| *kind));
-        let kind = kinds.nth(random.index(kinds.clone().count())).flatten();
+        let mut kinds = (0..SHARES.len()).flat_map(|kind| (0..SHARES[kind].1).map(move |_| kind));
+        let kind = kinds.nth(random.index(kinds.clone().count())).expect("the index is in range");
         let avoids_runtime = !self.instructions.is_empty() && !random.one_in(RUNTIME_ONE_IN);
-        let fits =
-            |site: &Site| Some(site.kind) == kind && !(avoids_runtime && is_in_go_runtime(site));
-        let site = self.draw_site(&fits, random);
+        let indices = &self.by_kind[kind][usize::from(avoids_runtime)];
+        let site =
+            indices.get(random.index(indices.len())).map(|it| self.instructions[*it].clone());
         let skips = match site.as_ref().map(|site| site.kind) {
             None => random.below(6),
             // A breakpoint can't be stepped over at a system call.
