@@ -122,7 +122,7 @@ fn a_new_run_has_signalfd_and_a_stored_trace_keeps_its_rules() {
     folder.expect(&replay("new.json"), 0, "no property is violated");
 
     let mut trace = folder.json("new.json");
-    assert_eq!(trace.as_object_mut().unwrap().remove("supervisor_revision"), Some(json!(4)));
+    assert_eq!(trace.as_object_mut().unwrap().remove("supervisor_revision"), Some(json!(5)));
     trace["program_trace_version"] = 3.into();
     folder.write("old.json", &trace.to_string());
     folder.expect(&replay("old.json"), 3, "unsupported system call `signalfd4`");
