@@ -97,8 +97,8 @@ impl Cluster {
         let mut definition = self.definition;
         assert!(definition.clients.is_empty(), "call `history` before `clients`");
         definition.file.object = O::NAME.map(Into::into);
-        definition.file.operations =
-            O::OPERATIONS.map(|all| all.iter().map(|it| it.to_string()).collect());
+        let operations = O::OPERATIONS.map(|all| all.iter().map(|it| it.to_string()).collect());
+        definition.file.operations = definition.file.operations.or(operations);
         Cluster { definition, object: PhantomData }
     }
 }

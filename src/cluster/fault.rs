@@ -26,8 +26,8 @@ pub enum Fault {
     ClockSkew,
     /// The wall clock of a server jumps, and later jumps back.
     ClockJump,
-    /// One server gets `SIGTERM`, as in a deployment. It may then exit with 0 or by that signal, and
-    /// starts again when the fault ends.
+    /// One server gets `SIGTERM`, as in a deployment. It may then exit with 0 or by that signal,
+    /// and starts again when the fault ends.
     Stop,
 }
 

@@ -36,8 +36,8 @@ impl Leader {
 /// A fault that hits one server, for [`Cluster::custom_fault`](crate::Cluster::custom_fault).
 ///
 /// A server that exits cleanly during the fault starts again when it ends. The fault's commands run
-/// on a machine with its `name`. Besides the usual [placeholders](crate#placeholders), they may have
-/// `{target}`, `{target.address}` and `{target.number}` for the server.
+/// on a machine with its `name`. Besides the usual [placeholders](crate#placeholders), they may
+/// have `{target}`, `{target.address}` and `{target.number}` for the server.
 #[derive(Clone, Debug)]
 #[must_use = "a fault does nothing until it is added to a cluster"]
 pub struct CustomFault(pub(crate) UserFault);

@@ -33,8 +33,8 @@ pub(crate) enum Observation {
 /// computation has the same run on a slow machine, where it is suspected, as on a fast one.
 ///
 /// The time slices may have made a timeout expire if an attempt ends within its new loop, or if
-/// they have slowed an earlier use of that loop. Such a loop is kept only if the run reaches a limit
-/// without it.
+/// they have slowed an earlier use of that loop. Such a loop is kept only if the run reaches a
+/// limit without it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BusyLoops {
     /// An instruction of each loop whose iterations are counted.

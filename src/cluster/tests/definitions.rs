@@ -175,6 +175,8 @@ fn an_error_names_neither_a_file_nor_a_flag() {
         (plain().may_stay_down(1), "`may_stay_down` has no effect"),
         (crashing().may_stay_down(1), "`may_stay_down` can be at most 0"),
         (plain().server(second().joins_at(9 * SECOND)), "`joins_at` must be within the `duration`"),
+        (plain().server(second().joins_at(SECOND).after(["s1"])), "`after` has no effect"),
+        (crashing().server(second().joins_at(SECOND)).may_stay_down(1), "can't be combined"),
         (plain().leader(Leader::log("x").share(2.0)), "`leader`: `share` must be"),
         (plain().custom_fault(CustomFault::signal("x", "SIGSTOP")), "use `Fault::Pause`"),
         (plain().before_load(Program::command("a && b")), "`before_load`: a command gets no shell"),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use std::{env, fs};
 
 use seedbed_cluster::{
-    Client, Cluster, Fault, Leader, Node, Program, Server, Target, Verdict, property,
+    Client, Cluster, Fault, Leader, Node, OnExit, Program, Server, Target, Verdict, property,
 };
 use tokio::time::sleep;
 
@@ -140,6 +140,17 @@ fn a_server_joins_during_the_load() {
     cluster.simulate(0..1).assert_violated(property::SERVERS_GET_READY);
     let cluster = with_echo().server(late(Program::blocking(drop)));
     cluster.simulate(0..1).assert_violated(property::NODES_KEEP_RUNNING);
+    let cluster = with_echo().server(late(Program::blocking(drop)).on_exit(OnExit::StayDown));
+    cluster.simulate(0..1).assert_violated(property::SERVERS_GET_READY);
+}
+
+#[test]
+#[ignore = "slow"]
+fn stops_upgrades_and_joins_may_overlap_with_other_faults() {
+    let late = Server::new(["s2"], Program::new(echo)).port(PORT).joins_at(SECOND / 2);
+    let cluster = with_echo().server(late.upgrade(Program::new(echo))).fault_interval(SECOND / 10);
+    let faults = [Fault::Stop, Fault::Pause, Fault::Crash, Fault::PowerLoss, Fault::Partition];
+    cluster.faults(faults).simulate(0..40).assert_holds();
 }
 
 /// A server that writes the file of its `version`, and knows those from `oldest` to its own.
@@ -187,7 +198,7 @@ fn a_client_must_fail_over_from_servers_that_may_stay_down() {
     let two = || replicated(&["s1", "s2"]);
     two().may_stay_down(1).simulate(0..12).assert_holds();
     two().may_stay_down(2).simulate(0..60).assert_violated(property::SERVES_CALLS);
-    assert_eq!(two().may_stay_down(1).simulate_seeds([2, 5]).verdict(), Verdict::Vacuous);
+    assert_eq!(two().may_stay_down(1).simulate(0..3).verdict(), Verdict::Vacuous);
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! Threads of safe Rust and of Go meet at atomic instructions, among whose passes `strategies`
 //! chooses. A data race needs no such instruction, and the coverage run does not see each conflict
-//! and each caller. So further preemptions are drawn from all executed instructions, by their kinds.
+//! and each caller. So further preemptions are drawn from all executed instructions, by their
+//! kinds.
 
 use std::cmp::Reverse;
 

@@ -74,12 +74,20 @@ impl Nemesis {
         Nemesis::DiskError,
     ];
 
-    /// What a user of `front_end` writes to ask for this kind of fault.
+    /// The name of this kind of fault in a report.
+    pub fn name(self, front_end: FrontEnd) -> String {
+        match (front_end, self) {
+            (FrontEnd::Builder, Nemesis::Command) => "stop-or-custom".to_owned(),
+            _ => name_of(&self),
+        }
+    }
+
+    /// What a user of `front_end` writes to ask for this kind of fault, in backticks.
     pub fn request(self, front_end: FrontEnd) -> String {
         match (front_end, self) {
-            (FrontEnd::CommandLine, _) => format!("--nemesis {}", name_of(&self)),
-            (FrontEnd::Builder, Nemesis::Command) => front_end.name(Setting::CustomFault).into(),
-            (FrontEnd::Builder, _) => format!("Fault::{self:?}"),
+            (FrontEnd::CommandLine, _) => format!("`--nemesis {}`", name_of(&self)),
+            (FrontEnd::Builder, Nemesis::Command) => "`Fault::Stop` or `custom_fault`".into(),
+            (FrontEnd::Builder, _) => format!("`Fault::{self:?}`"),
         }
     }
 
@@ -347,7 +355,7 @@ impl Settings {
         if !self.partition_kinds.is_empty() && !self.nemesis.contains(&Nemesis::Partition) {
             let (kinds, fault) =
                 (name(Setting::PartitionKinds), Nemesis::Partition.request(self.front_end));
-            return Err(format!("{kinds} has no effect without `{fault}`"));
+            return Err(format!("{kinds} has no effect without {fault}"));
         }
         self.validate_targets()?;
         Pattern::parse_all(&self.spared_points, self.front_end)?;
@@ -374,9 +382,7 @@ impl Settings {
         let name = self.front_end.name(Setting::FaultTargets);
         if !self.nemesis_targets.is_empty() && !self.stops_nodes() {
             let crash = Nemesis::Crash.request(self.front_end);
-            return Err(format!(
-                "`{name}` has no effect without `{crash}`, a power loss or a pause"
-            ));
+            return Err(format!("`{name}` has no effect without {crash}, a power loss or a pause"));
         }
         let Some(target) = self.nemesis_targets.iter().find(|it| it.size(self.node_count) == 0)
         else {

@@ -1,8 +1,9 @@
 //! The strategies by which a seed chooses among the passes of a program's synchronisation points.
 //!
-//! The coverage run has counted the passes of each point, told apart by their callers. So a seed can
-//! draw beforehand at which passes a thread stops, and only these instructions need a breakpoint.
-//! The result is a plain list of preemptions, which a trace stores and shrinking shortens.
+//! The coverage run has counted the passes of each point, told apart by their callers. So a seed
+//! can draw beforehand at which passes a thread stops, and only these instructions need a
+//! breakpoint. The result is a plain list of preemptions, which a trace stores and shrinking
+//! shortens.
 
 use std::collections::BTreeMap;
 

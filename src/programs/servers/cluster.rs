@@ -179,7 +179,7 @@ fn starvation(file: &File, front_end: FrontEnd) -> Result<Option<Time>, String> 
     }
 }
 
-/// Refuses a server that would join after the load, and one that waits for a server which joins.
+/// Refuses a server that would join after the load, and an `after` that involves one which joins.
 fn validate_joins(nodes: &[Node], settings: &Settings) -> Result<(), String> {
     let [key, duration] =
         [Setting::JoinsAt, Setting::Duration].map(|it| settings.front_end.name(it));
@@ -187,6 +187,8 @@ fn validate_joins(nodes: &[Node], settings: &Settings) -> Result<(), String> {
         let mut awaited = node.server().into_iter().flat_map(|it| &it.after).map(|it| &nodes[*it]);
         if node.joins_at() > Some(time::from_seconds(settings.time_limit)) {
             return Err(format!("{name}: `{key}` must be within the `{duration}`"));
+        } else if node.joins_at().is_some() && awaited.next().is_some() {
+            return Err(format!("{name}: `after` has no effect with `{key}`"));
         } else if let Some(late) = awaited.find(|other| other.joins_at().is_some()) {
             return Err(format!("{name}: `after` names {}, which has `{key}`", late.name));
         }

@@ -1,14 +1,37 @@
 //! The date that the wall clocks of a cluster show when a run begins.
 
 use std::fmt::{self, Display};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use toml::Value;
+use toml::value::{Datetime, Offset, Value};
 
 /// The date of the supervisor's clock, in seconds since 1970.
 const DEFAULT: u64 = 1_700_000_000;
 /// The beginning of the year 2100, in seconds since 1970.
 const END: u64 = 4_102_444_800;
+
+const DAY: u64 = 86_400;
+
+/// The year, the month and the number of each day from 1970 on. Up to [`END`], every fourth year is
+/// a leap year.
+fn days() -> impl Iterator<Item = (u16, u8, u8)> {
+    (1970..=2100_u16).flat_map(|year| {
+        let february = if year.is_multiple_of(4) { 29 } else { 28 };
+        let months = (1..).zip([31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]);
+        months.flat_map(move |(month, length)| (1..=length).map(move |day| (year, month, day)))
+    })
+}
+
+/// The seconds since 1970 of a date in TOML's syntax. Without an offset, it is in UTC.
+fn seconds_of(text: &str) -> Option<u64> {
+    let Datetime { date, time, offset } = text.parse().ok()?;
+    let date = date.map(|it| (it.year, it.month, it.day))?;
+    let time = time.map_or([0; 3], |it| [it.hour, it.minute, it.second]);
+    let within_day = time.into_iter().fold(0, |sum, part| 60 * sum + u64::from(part));
+    let ahead = if let Some(Offset::Custom { minutes }) = offset { minutes } else { 0 };
+    let local = DAY * days().position(|day| day == date)? as u64 + within_day;
+    local.checked_sub_signed(60 * i64::from(ahead))
+}
 
 /// A time in UTC, in seconds since 1970.
 #[derive(Clone, Copy)]
@@ -22,9 +45,7 @@ impl Date {
             Some(Value::Datetime(date)) => date.to_string(),
             Some(other) => super::file::plain(other),
         };
-        let parse = |suffix| humantime::parse_rfc3339_weak(&format!("{text}{suffix}")).ok();
-        let date = parse("").or_else(|| parse("T00:00:00")).map(Date::from);
-        date.filter(|date| date.0 < END).ok_or_else(|| {
+        seconds_of(&text).filter(|seconds| *seconds < END).map(Date).ok_or_else(|| {
             format!(
                 "`date` must be like 2030-01-31 or 2030-01-31T12:00:00Z, and from 1970 to 2099, \
                  but is {text}"
@@ -47,6 +68,30 @@ impl From<SystemTime> for Date {
 
 impl Display for Date {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(self.0)).fmt(f)
+        let (year, month, day) = days().nth((self.0 / DAY) as usize).ok_or(fmt::Error)?;
+        let (hour, minute, second) = (self.0 / 3_600 % 24, self.0 / 60 % 60, self.0 % 60);
+        write!(f, "{year}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The numbers are those of GNU's `date -u -d TEXT +%s`.
+    #[test]
+    fn dates_are_read_and_printed() {
+        for (text, seconds) in [
+            ("1970-01-01", 0),
+            ("2000-02-29T01:02:03Z", 951_786_123),
+            ("2028-03-01T00:30:00+02:00", 1_835_476_200),
+            ("2099-12-31T23:59:59", 4_102_444_799),
+        ] {
+            assert_eq!(seconds_of(text), Some(seconds));
+            assert_eq!(seconds_of(&Date(seconds).to_string()), Some(seconds));
+        }
+        for text in ["1969-12-31", "2100-01-01", "2027-02-29", "12:00:00", "today"] {
+            assert!(Date::of(Some(&text.into())).is_err(), "{text}");
+        }
     }
 }

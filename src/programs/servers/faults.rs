@@ -258,14 +258,14 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
     let (targets, front_end) = (&cluster.targets, cluster.front_end);
     let of_nodes = part(settings, false, targets.nodes.len().max(1));
     if let Some(kind) = of_nodes.nemesis.first().filter(|_| targets.nodes.is_empty()) {
-        return Err(format!("`{}` hits no node: all are spared", kind.request(front_end)));
+        return Err(format!("{} hits no node: all are spared", kind.request(front_end)));
     }
     if settings.nemesis.contains(&Nemesis::Command) {
         if cluster.tasks.faults.is_empty() {
             return Err("`--nemesis command` needs a `[[fault]]` in the cluster file".into());
         } else if cluster.faulty_servers().is_empty() {
             let request = Nemesis::Command.request(front_end);
-            return Err(format!("`{request}` hits no server: all are spared"));
+            return Err(format!("{request} hits no server: all are spared"));
         }
     }
     let restarts = settings.nemesis.iter().any(|kind| kind.kills());

@@ -39,7 +39,7 @@
 //! | `file`, `options`, `date`, `template`, `targets`, `overrides` | the definition of a cluster |
 //! | `program`, `tasks`, `nodes`, `cluster` | that definition, once it is checked |
 //! | `revision`, `workload`, `faults`, `permanent`, `plan` | what a seed draws |
-//! | `properties`, `closures`, `assertions` | what must hold, and what the nodes' own code reports |
+//! | `properties`, `closures`, `assertions` | what must hold, and what nodes report |
 //! | `host`, `setup` | the programs and their folders |
 //! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
 //! | `history`, `verdict`, `summary` | what a run shows, and a range of seeds |

@@ -19,13 +19,15 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
         return Ok(());
     } else if !settings.nemesis.iter().any(|kind| kind.kills()) {
         let crash = Nemesis::Crash.request(cluster.front_end);
-        format!("has no effect without `{crash}` or a power loss")
+        format!("has no effect without {crash} or a power loss")
     } else if cluster.may_stay_down > most {
         format!("can be at most {most}: one server must be left, and spared ones never crash")
     } else if cluster.may_stay_unavailable {
         format!("contradicts `{}`", name(Setting::MayStayUnavailable))
     } else if !cluster.targets.crash_stop.is_empty() {
         format!("contradicts `{}`", name(Setting::CrashStop))
+    } else if cluster.nodes.iter().any(|node| node.joins_at().is_some()) {
+        format!("can't be combined with `{}`, whose server is absent too", name(Setting::JoinsAt))
     } else {
         return Ok(());
     };

@@ -40,9 +40,9 @@ pub struct Subject {
     /// The servers that have an `upgrade`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     upgradable: Vec<String>,
-    /// Whether the cluster must serve its clients while a server stays down.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    tolerates_absence: bool,
+    /// The servers without each of which the cluster must serve its clients.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    dispensable: Vec<String>,
 }
 
 /// The runs in which something has happened to one node.
@@ -176,13 +176,15 @@ impl Summarize for Test {
                 .any(|it| self.settings.nemesis.contains(it));
         let has_leader = can_be_aimed && self.cluster.tasks.leader.is_some();
         let upgradable = self.cluster.nodes.iter().filter(|node| node.upgrade().is_some());
+        let dispensable =
+            self.cluster.faulty_servers().into_iter().filter(|_| self.cluster.may_stay_down > 0);
         Subject {
             name: self.cluster.source.name(),
             set: self.cluster.source.set.clone(),
             has_leader,
             required_assertions: self.cluster.required_assertions.clone(),
             upgradable: upgradable.map(|node| node.name.clone()).collect(),
-            tolerates_absence: self.cluster.may_stay_down > 0,
+            dispensable: dispensable.map(|it| self.cluster.name_of(it).into()).collect(),
         }
     }
 
@@ -268,7 +270,7 @@ impl Summarize for Test {
             FrontEnd::Builder => ("duration", "faults"),
         };
         words.push(format!("{duration}={time_limit} rate={rate}"));
-        let faults = Vec::from_iter(nemesis.iter().map(name_of)).join(",");
+        let faults = Vec::from_iter(nemesis.iter().map(|it| it.name(settings.front_end))).join(",");
         words.push(if faults.is_empty() { "no faults".into() } else { format!("{key}={faults}") });
         words.join(" ")
     }
@@ -285,11 +287,15 @@ impl Summarize for Test {
         let name = |setting| settings.front_end.name(setting);
         let Statistics { upgraded, stayed_down, .. } = &totals.statistics;
         let never_upgraded = subject.upgradable.iter().find(|it| !upgraded.0.contains_key(*it));
+        let never_absent = subject.dispensable.iter().find(|it| !stayed_down.0.contains_key(*it));
         let reason = match settings.nemesis.iter().find(|kind| !totals.has_tested(**kind)) {
             _ if subject.has_leader && totals.statistics.aimed == 0 => format!(
                 "no fault hits the leader: `{}` has found none, or only spared ones",
                 name(Setting::Leader)
             ),
+            Some(Nemesis::Command) if settings.front_end == FrontEnd::Builder => {
+                "no `Fault::Stop` or `custom_fault` takes effect before a call that succeeds".into()
+            }
             Some(Nemesis::Command) => format!(
                 "no `{}` is tested: none exits with 0 before a call that succeeds",
                 name(Setting::CustomFault)
@@ -297,9 +303,10 @@ impl Summarize for Test {
             None if let Some(server) = never_upgraded => format!(
                 "the `upgrade` of {server} never runs: that needs a fault which restarts it"
             ),
-            None if subject.tolerates_absence && stayed_down.0.is_empty() => {
-                format!("`{}` is not tested: no server stays down", name(Setting::MayStayDown))
-            }
+            None if let Some(server) = never_absent => format!(
+                "{server} stays down in no run: `{}` needs three seeds for every two servers",
+                name(Setting::MayStayDown)
+            ),
             Some(Nemesis::DiskError) => NO_DISK_ERROR.to_owned(),
             kind => format!(
                 "no {} is tested: none hits a node or a packet before a call that succeeds{}",
@@ -333,7 +340,16 @@ impl Summarize for Test {
             "the coverage run has not followed all code, so only a part has preemption points";
         let is_partial = totals.statistics.is_coverage_partial && totals.ending.is_none();
         let own = [(old > 0).then_some(warning), is_partial.then(|| partial.to_owned())];
-        own.into_iter().flatten().chain(left).chain(unflushed).collect()
+        let unstopped = totals
+            .statistics
+            .unstopped
+            .notes(|name| format!("{name} has not exited after a signal to stop"));
+        own.into_iter()
+            .flatten()
+            .chain(left)
+            .chain(unflushed)
+            .chain(unstopped.filter(|_| totals.ending.is_none()))
+            .collect()
     }
 
     fn notes(summary: &Summary) -> Vec<String> {
@@ -360,9 +376,6 @@ impl Summarize for Test {
             }),
         );
         notes.extend(
-            counts.unstopped.notes(|name| format!("{name} has not exited after a signal to stop")),
-        );
-        notes.extend(
             counts.unable_to_write.notes(|name| format!("the last writes of {name} all fail")),
         );
         notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
@@ -379,13 +392,16 @@ impl Summarize for Test {
         notes
     }
 
-    fn statistics(Summary { totals, .. }: &Summary) -> Vec<String> {
+    fn statistics(Summary { totals, settings, .. }: &Summary) -> Vec<String> {
         let Statistics { unsynced, undone, packets, aimed, preemptions, .. } = totals.statistics;
         let mut lines = Vec::new();
         for (name, Outcomes { ok, fail, info }) in &totals.calls {
             lines.push(format!("{name}: {ok} ok, {fail} fail, {info} info"));
         }
-        let faults = totals.faults.iter().map(|(kind, count)| format!("{count} {kind}"));
+        let faults = totals.faults.iter().map(|(key, count)| {
+            let kind = Nemesis::ALL.into_iter().find(|kind| name_of(kind) == *key);
+            format!("{count} {}", kind.map_or(key.clone(), |it| it.name(settings.front_end)))
+        });
         let at_leader = (aimed > 0).then(|| format!("{aimed} aimed at the leader"));
         let faults = Vec::from_iter(faults.chain(at_leader));
         lines.extend((!faults.is_empty()).then(|| format!("faults: {}", faults.join(", "))));

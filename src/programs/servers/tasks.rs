@@ -173,7 +173,7 @@ impl Reader<'_> {
         match signal.as_deref() {
             Some("SIGSTOP" | "SIGTSTP" | "SIGTTIN" | "SIGTTOU") => {
                 let pause = Nemesis::Pause.request(self.front_end);
-                return Err(format!("no signal stops a server for a while: use `{pause}`"));
+                return Err(format!("no signal stops a server for a while: use {pause}"));
             }
             Some(name) if !seedbed_supervisor::local::is_signal(name) => {
                 return Err(format!("there is no signal `{name}`: write a name such as SIGTERM"));

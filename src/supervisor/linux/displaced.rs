@@ -35,8 +35,8 @@ pub(super) struct Displaced {
 }
 
 impl Displaced {
-    /// Lets a thread with `registers` go on with the `copy` of its next instruction. Its process has
-    /// the `shared` memory at the address `base`.
+    /// Lets a thread with `registers` go on with the `copy` of its next instruction. Its process
+    /// has the `shared` memory at the address `base`.
     pub fn begin(
         tracee: Tracee,
         registers: user_regs_struct,

@@ -69,7 +69,8 @@ pub(super) fn kind_of(
     }
 }
 
-/// The kind of preemption point that `instruction` is because it follows one of the kind `previous`.
+/// The kind of preemption point that `instruction` is because it follows one of the kind
+/// `previous`.
 pub(super) fn kind_after(
     previous: Option<SiteKind>,
     instruction: &Instruction,

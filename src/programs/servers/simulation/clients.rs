@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Map, Value, json};
 
 use super::{Pending, Phase, Progress, Simulation};
+use crate::harness::front_end::FrontEnd;
 use crate::harness::text::excerpt;
 use crate::harness::verdict::Outcome;
 use crate::servers::cluster::Role;
@@ -181,7 +182,12 @@ impl Simulation<'_> {
         let open = self.client(node).open.get(&process).copied();
         let outcome = match kind.as_str() {
             Some("invoke") if self.is_driven(node) => {
-                return Err("only a client with `own-history = true` prints invocations");
+                return Err(match self.cluster.front_end {
+                    FrontEnd::CommandLine => {
+                        "only a client with `own-history = true` prints invocations"
+                    }
+                    FrontEnd::Builder => "only a client of `own_history` prints invocations",
+                });
             }
             Some("invoke") if open.is_some() => return Err("its process has an open call"),
             Some("invoke") if !fields.get("f").is_some_and(Value::is_string) => {

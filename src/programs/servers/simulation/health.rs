@@ -111,7 +111,7 @@ impl Simulation<'_> {
         }
         // After a fault in its first boot, a server may no longer log the text of a fresh start.
         let machine = &mut self.machines[node];
-        if self.aimer.has_struck()
+        if (self.aimer.has_struck() || self.cluster.nodes[node].joins_at().is_some())
             && machine.life.is_up()
             && machine.starts > 1
             && !std::mem::replace(&mut machine.has_logged_readiness, true)
@@ -148,7 +148,10 @@ impl Simulation<'_> {
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_own = !failure.is_supervisor_limit();
-        if self.machines[node].stdout == Stdout::Libtest && is_own {
+        let may_stop = self.machines[node].may_stop_until >= Some(self.now);
+        let is_requested = is_clean(failure) && (may_stop || self.awaits_undo(node));
+        // A signal may reach a server that has been paused since its start.
+        if self.machines[node].stdout == Stdout::Libtest && is_own && !is_requested {
             return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));
         } else if matches!(definition.role, Role::Tasks) && is_own {
             return self.end_task(node, Some(failure));
@@ -156,8 +159,6 @@ impl Simulation<'_> {
             self.note_exit_of_client(node);
             return Ok(());
         }
-        let may_stop = self.machines[node].may_stop_until >= Some(self.now);
-        let is_requested = is_clean(failure) && (may_stop || self.awaits_undo(node));
         self.record(Event::Exit { node, how: how.clone(), is_requested });
         if !is_own {
             return Err(self.incomplete(node, &how));
@@ -174,11 +175,12 @@ impl Simulation<'_> {
             _ => OnExit::Fail,
         };
         match on_exit {
-            // The load can't begin without this server.
+            // The load can't begin without this server, or its join has failed.
             OnExit::StayDown
-                if self.phase == Phase::Startup && !self.machines[node].has_been_ready =>
+                if definition.server().is_some() && !self.machines[node].has_been_ready =>
             {
-                return Err(self.violation(RECOVERS, node, &format!("has restarted, and {how}")));
+                let start = if self.machines[node].starts > 1 { "restarted" } else { "started" };
+                return Err(self.violation(RECOVERS, node, &format!("has {start}, and {how}")));
             }
             OnExit::StayDown => {
                 self.machines[node].life.change(Transition::Leave);

@@ -28,8 +28,8 @@ const ITERATIONS_MIN: u32 = 3;
 const PUSHF: u8 = 0x9c;
 /// The CPU time without a system call after which a thread is suspected of a busy loop.
 const LOOP_TIME: Duration = Duration::from_millis(300);
-/// The number of unobserved system calls, such as those of `malloc`, after which the tracer looks at
-/// a computation. A thread that makes many of them stops too often for the watchdog.
+/// The number of unobserved system calls, such as those of `malloc`, after which the tracer looks
+/// at a computation. A thread that makes many of them stops too often for the watchdog.
 const CALLS_PER_LOOK: u32 = 256;
 
 /// A search for a loop by single steps, which goes on across unobserved system calls.
@@ -144,8 +144,9 @@ impl Kernel {
         Ok(())
     }
 
-    /// Notes whether the long computation of the thread `id` starves another one, and begins a probe
-    /// if one is due. The first probe comes early if the program might reach one of its limits.
+    /// Notes whether the long computation of the thread `id` starves another one, and begins a
+    /// probe if one is due. The first probe comes early if the program might reach one of its
+    /// limits.
     pub(super) fn look_at_computation(&mut self, id: Id) -> Result<()> {
         if self.rules < Rules::V5 || !self.has_contenders() {
             return Ok(());
