@@ -60,6 +60,26 @@ fn a_wait_without_a_loop_meets_a_spurious_wake_up() {
     Cluster::blocking_single(|| wait_for_flag(true)).simulate(0..120).assert_holds();
 }
 
+/// Unless the notifier `locks`, its wake-up may come between the waiter's check and its wait.
+fn notify(locks: bool) {
+    let (lock, changed, flag) = (Mutex::new(()), Condvar::new(), AtomicBool::new(false));
+    thread::scope(|scope| {
+        scope.spawn(|| drop(changed.wait_while(lock.lock().unwrap(), |()| !flag.load(SeqCst))));
+        scope.spawn(|| {
+            let _guard = locks.then(|| lock.lock());
+            flag.store(true, SeqCst);
+            changed.notify_one();
+        });
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_notification_without_the_lock_is_lost() {
+    Cluster::blocking_single(|| notify(false)).simulate(0..500).assert_violated("steps end");
+    Cluster::blocking_single(|| notify(true)).simulate(0..500).assert_holds();
+}
+
 fn reply_within_30_ms() {
     let (sender, receiver) = mpsc::channel();
     thread::spawn(move || sender.send(()));
@@ -141,4 +161,15 @@ fn a_long_computation_slows_no_earlier_use_of_its_loop() {
         count_to(100_000_000);
     });
     cluster.simulate(0..1).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_jump_to_itself_gets_time_slices() {
+    let cluster = Cluster::blocking_single(|| {
+        #[expect(clippy::empty_loop)]
+        thread::spawn(|| loop {});
+        thread::sleep(Duration::from_millis(5));
+    });
+    cluster.cpu_limit(Duration::from_millis(200)).simulate(0..1).assert_holds();
 }

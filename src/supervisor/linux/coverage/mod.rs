@@ -231,7 +231,8 @@ impl Coverage {
         let symbols = &self.symbols[&position.path];
         !self.unoptimised.is_empty()
             && symbols.function(symbols.address(position.offset)).is_some_and(|name| {
-                is_of_runtime("", Some(&name))
+                // The standard library's locks and condition variables come optimised in any build.
+                is_of_runtime("", Some(&name)) && !name.contains("std::sys::sync::")
                     || crate_of(&name).is_some_and(|it| self.unoptimised.contains(it))
             })
     }

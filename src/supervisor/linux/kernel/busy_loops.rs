@@ -181,17 +181,18 @@ impl Kernel {
     /// Goes on with the probe of the thread `id`, and ends the program if it finds a new loop.
     /// Returns the wait status if the thread stops for another reason.
     pub(super) fn probe_for_loop(&mut self, id: Id) -> Result<Option<i32>> {
-        let (tracee, mut last) = (self.thread(id)?.tracee, 0);
+        let (tracee, mut last) = (self.thread(id)?.tracee, (0, 0));
         let probe = self.busy_loops.computation.probe.take().filter(|_| !self.may_end_process);
         let Some(LoopProbe { moment, steps, mut counts }) = probe else { return Ok(None) };
         for steps in steps + 1..=PROBE_STEPS {
             let registers = ptrace::getregs(tracee.0)?;
-            // A string instruction takes a step for each element.
-            if std::mem::replace(&mut last, registers.rip) != registers.rip {
-                *counts.entry((registers.rsp, Reverse(last))).or_default() += 1;
+            // A string instruction takes a step for each element, which it counts in `rcx`.
+            let (rip, rcx) = std::mem::replace(&mut last, (registers.rip, registers.rcx));
+            if rip != registers.rip || rcx == registers.rcx {
+                *counts.entry((registers.rsp, Reverse(registers.rip))).or_default() += 1;
             }
             self.children.shared_state.discount_stop();
-            if tracee.read_value(last) == Ok(PUSHF) {
+            if tracee.read_value(registers.rip) == Ok(PUSHF) {
                 return Ok(None);
             } else if let Some(status) = tracee.step()? {
                 self.busy_loops.computation.probe = Some(LoopProbe { moment, steps, counts });
