@@ -107,8 +107,7 @@ impl Definition {
                 let port = table.ready.and_then(|ready| ready.port);
                 let may_catch_panics = self.may_catch_panics && (port.is_some() || !has_servers);
                 let node = Node { names: table.names, index, port: port.unwrap_or(0) };
-                // A setup is judged by its exit alone.
-                node::run(node, main, may_catch_panics || stage == Stage::Setup);
+                node::run(node, main, may_catch_panics);
             }
         }
         panic!("the test builds another cluster in its node {name}: that has no such closure")

@@ -49,7 +49,12 @@ macro_rules! methods_of_nodes {
     () => {
         /// Sets a program such as `initdb` that prepares each node's folder. It runs once for the
         /// whole test, and reaches no other node. Each run starts from the files that it leaves.
+        ///
+        /// # Panics
+        /// If these nodes have a setup already.
+        #[track_caller]
         pub fn setup(mut self, program: Program) -> Self {
+            assert!(self.group.table.setup.is_none(), "a node has only one `setup`");
             self.group.table.setup = Some(self.group.add(Stage::Setup, program));
             self
         }

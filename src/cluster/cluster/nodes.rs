@@ -4,6 +4,7 @@ use std::process::Termination;
 use std::time::{Duration, SystemTime};
 
 use seedbed_programs::servers::date::Date;
+use seedbed_programs::servers::file::Command;
 use seedbed_programs::servers::template::literal;
 
 use super::Cluster;
@@ -92,7 +93,16 @@ impl<O: Object> Cluster<O> {
 
     /// Sets a program such as a migration, which runs when the servers are ready and before the
     /// clients start. It has a machine of its own, and must succeed. No fault happens meanwhile.
+    ///
+    /// # Panics
+    /// If the cluster has such a program already.
+    #[track_caller]
     pub fn before_load(self, program: Program) -> Self {
+        let earlier = self.definition.file.before_load.as_ref().map(|it| &it.command);
+        assert!(
+            earlier.is_none_or(|it| *it == Command::default()),
+            "a cluster has only one `before_load`"
+        );
         self.with(|it| {
             it.file.before_load.get_or_insert_default().command = program.command;
             it.before_load = program.main;

@@ -94,9 +94,9 @@ fn files_variables_a_setup_and_a_migration_precede_the_load() {
 }
 
 #[test]
-#[should_panic = "the setup of worker exits"]
+#[should_panic = "the setup of worker panics at"]
 fn a_setup_that_panics_ends_the_test() {
-    let setup = Program::blocking(|node| assert_eq!(node.name(), ""));
+    let setup = Program::blocking(|_| drop(std::thread::spawn(|| panic!("unseen")).join()));
     let worker = Server::new(["worker"], Program::new(echo)).setup(setup);
     with_echo().server(worker).simulate(0..1).assert_holds();
 }

@@ -190,7 +190,10 @@ fn validate_joins(nodes: &[Node], settings: &Settings) -> Result<(), String> {
         } else if node.joins_at().is_some() && awaited.next().is_some() {
             return Err(format!("{name}: `after` has no effect with `{key}`"));
         } else if let Some(late) = awaited.find(|other| other.joins_at().is_some()) {
-            return Err(format!("{name}: `after` names {}, which has `{key}`", late.name));
+            return Err(format!(
+                "{name}: `after` names {}, which starts only at its `{key}`",
+                late.name
+            ));
         }
     }
     Ok(())

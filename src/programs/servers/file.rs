@@ -159,7 +159,7 @@ pub struct Group {
 }
 
 /// The command of a node: a line that is split as a shell would, or a list of words.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "a command must be a string, or a list of strings")]
 pub enum Command {
     Line(String),

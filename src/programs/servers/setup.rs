@@ -5,6 +5,7 @@
 //! other, and its clock shows two days before that of the runs.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use seedbed_supervisor::Failure;
@@ -102,16 +103,22 @@ impl Setup<'_> {
             Err(error) => return Ending::of_start(error, PATIENCE).map_err(cannot_start),
         };
         process.set_clock_offset(self.cluster.date.offset() + CLOCK_OFFSET);
-        let mut has_begun = !program.is_closure();
+        let (mut has_begun, mut panic) = (!program.is_closure(), None);
         let ending = run_to_exit((&mut process, &interface), PATIENCE, &mut |output| {
             // The standard output of a closure has only its reports, and the lines of libtest.
             for line in output.stdout.extract_if(.., |_| program.is_closure()) {
-                has_begun |= matches!(serde_json::from_str(&line), Ok(Report::Start));
+                match serde_json::from_str(&line) {
+                    Ok(Report::Start) => has_begun = true,
+                    Ok(Report::Panic(reported)) => panic = Some(reported),
+                    _ => {}
+                }
             }
-            GO_ON
+            if panic.is_some() { Ok(ControlFlow::Break(())) } else { GO_ON }
         })
         .map_err(|why| format!("is {why}"))?;
-        if ending.is_success() && !has_begun {
+        if let Some(panic) = panic {
+            return Err(panic.to_string());
+        } else if ending.is_success() && !has_begun {
             return Err(format!("exits {BEFORE_CLOSURE}"));
         }
         inputs.extend(namespace.inputs());

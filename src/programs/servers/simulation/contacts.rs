@@ -51,11 +51,15 @@ impl Simulation<'_> {
         reached.into_iter().for_each(|server| self.machines[server].is_reached = true);
     }
 
-    /// The servers that have restarted, and that no successful call has reached since.
+    /// The servers that have restarted, and that no successful call has reached since. No call
+    /// needs to reach a worker.
     pub(super) fn unreached_servers(&self) -> Vec<usize> {
         let is_unreached =
             |it: &usize| self.machines[*it].starts > 1 && !self.machines[*it].is_reached;
-        self.cluster.servers().filter(is_unreached).collect()
+        let serves = |it: &usize| {
+            self.cluster.nodes[*it].server().is_some_and(|it| it.port.is_some() || it.log.is_some())
+        };
+        self.cluster.servers().filter(serves).filter(is_unreached).collect()
     }
 
     /// Whether the calls can't have tested the servers as they run now, because none has sent data
