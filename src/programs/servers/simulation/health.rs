@@ -111,7 +111,7 @@ impl Simulation<'_> {
         }
         // After a fault in its first boot, a server may no longer log the text of a fresh start.
         let machine = &mut self.machines[node];
-        if (self.aimer.has_struck() || self.cluster.nodes[node].joins_at().is_some())
+        if self.aimer.has_struck()
             && machine.life.is_up()
             && machine.starts > 1
             && !std::mem::replace(&mut machine.has_logged_readiness, true)
