@@ -10,8 +10,7 @@ setup)
     ;;
 work)
     {
-        echo "pragma journal_mode=$2; pragma synchronous=$3;"
-        echo "pragma wal_autocheckpoint=8;"
+        echo "pragma journal_mode=$2; pragma synchronous=$3; pragma wal_autocheckpoint=8;"
         for n in 1 2 3 4 5 6 7 8; do
             echo "begin; insert into a values($n, zeroblob(1500));"
             echo "insert into b values($n, randomblob(1500)); commit; select 'committed $n';"

@@ -175,8 +175,8 @@ impl Controls<'_> {
         // A closure's promises are never buffered.
         let printed = (!self.checks.test.has_closures).then_some(promises);
         let flushed = if printed.is_some() { self.flushed_promises()? } else { None };
-        let is_buffered = flushed.is_some_and(|flushed| !promises.come_as_in(&flushed));
-        caveats.extend(printed.and_then(Promises::caveat));
+        let is_buffered = flushed.as_ref().is_some_and(|flushed| !promises.come_as_in(flushed));
+        caveats.extend(printed.and_then(|promises| promises.caveat(flushed.as_ref())));
         let buffered = "a promise waits in a buffer until after a later point: flush each line, \
                         or start the command with `stdbuf -oL`";
         caveats.extend(mapped.first().map(|name| {

@@ -30,8 +30,9 @@ pub struct Promises {
     pub lines: Vec<String>,
     /// The number of calls before each promise.
     calls_before: Vec<usize>,
-    /// Whether one write has had several promises, most of which may have had their own commits.
-    has_late_batch: bool,
+    /// The number of promises up to the last write that has had several, most of which may have had
+    /// their own commits.
+    end_of_late_batches: usize,
     /// The most promises of one write that has filled a buffer, or has followed several syncs. It
     /// may belong to a group commit.
     doubtful_batch: Option<usize>,
@@ -50,7 +51,9 @@ impl Promises {
         let bytes: usize = output.stdout.iter().map(|line| line.len() + 1).sum();
         let commits = commits_in(&calls[latest..]);
         let batch = output.lines_at_once.filter(|_| bytes >= FULL_BUFFER || commits > 1);
-        self.has_late_batch |= batch.is_some_and(|lines| 2 * commits > lines);
+        if batch.is_some_and(|lines| 2 * commits > lines) {
+            self.end_of_late_batches = self.lines.len() + output.stdout.len();
+        }
         self.doubtful_batch = self.doubtful_batch.max(batch);
         self.calls_before.extend(output.stdout.iter().map(|_| calls.len()));
         self.lines.extend_from_slice(&output.stdout);
@@ -61,13 +64,24 @@ impl Promises {
         self.calls_before.iter().rev().take_while(|before| **before == calls).count()
     }
 
-    /// Whether each promise follows the same point as in `other`.
-    pub fn come_as_in(&self, other: &Promises) -> bool {
-        self.calls_before == other.calls_before
+    /// The number of lines that come first and together, if more than twice as many follow. Many
+    /// programs print their settings so, and a delay of these lines only weakens a pass.
+    fn banner(&self) -> usize {
+        let first = self.calls_before.chunk_by(PartialEq::eq).next().map_or(0, <[_]>::len);
+        if self.lines.len() > 3 * first { first } else { 0 }
+    }
+
+    /// Whether each promise after the banner follows the same point as in `flushed`, which has the
+    /// same promises from a run that flushes each line.
+    pub fn come_as_in(&self, flushed: &Promises) -> bool {
+        self.calls_before[self.banner()..] == flushed.calls_before[self.banner()..]
     }
 
     /// The clause that weakens a pass, if some promises may have been buffered.
-    pub fn caveat(&self) -> Option<String> {
+    pub fn caveat(&self, flushed: Option<&Promises>) -> Option<String> {
+        if flushed.is_some_and(|flushed| flushed.calls_before != self.calls_before) {
+            return Some("the first promise is buffered, and tested only from its flush on".into());
+        }
         Some(format!("{} promises come at once, and may have been buffered", self.doubtful_batch?))
     }
 
@@ -80,7 +94,7 @@ impl Promises {
             )
         } else if self.is_split {
             Some("a promise is not ended at a point: print and flush each one as a whole line")
-        } else if self.has_late_batch {
+        } else if self.end_of_late_batches > self.banner() {
             Some(
                 "some promises come late and at once, as if they were buffered: print and flush \
                  each line by itself",

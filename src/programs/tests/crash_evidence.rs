@@ -81,6 +81,7 @@ fn promises_that_are_partly_buffered_are_noticed() {
         (r#"for n in 1 2; do sh add "1 2" "%-2047s%.0s\n" | sort; done"#, 3, "late and at once"),
         (r#"for n in 1 2; do sh add "1 2" "%s%.0s\n" | sort; done"#, 3, "each line by itself"),
         (r#"for n in 1 2; do sh add "1 2" "%s\n%s\n" | sort; done"#, 0, "4 promises come at once"),
+        (r#"sh add "1 2" "%s%.0s\n" | sort; sh add "3 4 5 6 7" "%s%.0s\n""#, 0, "2 promises come"),
         (r#"sh add "2 3 4" "%s%.0s\n" | sort; : > clean"#, 3, "come late and at once"),
         (r#"sh add 1 "%s%.0s\n"; sync log; sh add 2 "%s\n%s\n""#, 0, "at 4 points (only"),
         (r#": > log; sh add 1 "%s%.0s\n"; sh add "2 3" "%s\n%s\n""#, 0, "at 4 points (only"),
