@@ -2,6 +2,7 @@
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod busy_loops;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod calls;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod common;
@@ -46,6 +47,7 @@ mod steps;
 mod suites;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod sync_points;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod table;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod vdso;
