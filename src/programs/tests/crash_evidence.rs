@@ -38,7 +38,8 @@ fn a_check_that_reads_outside_the_folder_is_incomplete() {
         ("cat $f >&2", "cat $f", 0),
     ] {
         fs::write(&file, "old\n").unwrap();
-        let options = format!("--check 'f={}; {check} && sh check'", file.display());
+        // A run with a disk error may rewrite the file meanwhile, so its contents must not count.
+        let options = format!("--check 'f={}; {check}; sh check'", file.display());
         let command = format!("sh -c 'f={}; {change}; sh save right'", file.display());
         let text = if status == 3 { "/file, which the command changes" } else { "no failure" };
         folder.expect(&crash(&options, &command), status, text);
@@ -124,7 +125,7 @@ fn a_check_that_depends_on_a_name_outside_the_folder_is_incomplete() {
     ] {
         let home = TempDir::new_in("/var/tmp").unwrap();
         let start = format!("f={}/file", home.path().display());
-        let options = format!("--no-power-loss {options} --check '{start}; {check} && sh check'");
+        let options = format!("--no-power-loss {options} --check '{start}; {check}; sh check'");
         let command = format!("sh -c '{start}; {change}; sh save unsynced'");
         folder().expect(&crash(&options, &command), 3, "which the command changes outside");
     }
