@@ -1,7 +1,7 @@
 //! The search for the loops in which a run's time slices must end.
 
-use crate::Site;
 use crate::time::Time;
+use crate::{Failure, Site};
 
 /// The most times that one run starts again with a new loop.
 const TRIALS_MAX: usize = 6;
@@ -24,6 +24,15 @@ pub(crate) enum Observation {
     Computes(usize),
 }
 
+/// An attempt whose time slices may have made a timeout expire.
+#[derive(Clone, Debug)]
+struct Fallback {
+    /// The loops of that attempt.
+    known: Vec<Site>,
+    /// The step in which its doubtful loop was found.
+    step: u64,
+}
+
 /// The busy loops of a run: those in which a thread works, without a system call, until another one
 /// has acted.
 ///
@@ -33,8 +42,8 @@ pub(crate) enum Observation {
 /// computation has the same run on a slow machine, where it is suspected, as on a fast one.
 ///
 /// The time slices may have made a timeout expire if an attempt ends within its new loop, or if
-/// they have slowed an earlier use of that loop. Such a loop is kept only if the run reaches a
-/// limit without it.
+/// they have slowed an earlier use of that loop. Such a loop is kept only if, without it, the step
+/// in which it was found reaches a limit.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BusyLoops {
     /// An instruction of each loop whose iterations are counted.
@@ -52,10 +61,10 @@ pub(crate) struct BusyLoops {
     pub entered: Vec<usize>,
     /// The indices of the new loops in which a time slice has ended before they were suspected.
     entered_early: Vec<usize>,
-    /// Whether a program has reached a limit on CPU time or memory in this attempt.
-    pub has_reached_limit: bool,
-    /// The loops of the last attempt that has ended within a new one.
-    fallback: Option<Vec<Site>>,
+    /// The last attempt that has been discarded for a doubtful loop.
+    fallback: Option<Fallback>,
+    /// Whether the current attempt has reached a limit that the `fallback` avoids.
+    needs_fallback: bool,
     pub observation: Option<Observation>,
 }
 
@@ -72,13 +81,14 @@ impl BusyLoops {
         let entered = entered.chain(std::mem::take(&mut self.entered_early));
         let doubtful = entered.filter(|index| self.is_on_trial(*index)).min();
         if let Some(index) = doubtful.filter(|_| self.observation.is_none()) {
-            self.fallback = Some(self.known.clone());
+            let step = self.found[index + self.found.len() - self.known.len()].step;
+            self.fallback = Some(Fallback { known: self.known.clone(), step });
             self.observation = Some(Observation::Computes(index));
         }
-        let has_reached_limit = std::mem::take(&mut self.has_reached_limit);
+        let needs_fallback = std::mem::take(&mut self.needs_fallback);
         match self.observation.take() {
-            None => match self.fallback.take().filter(|_| has_reached_limit) {
-                Some(known) => *self = Self { trials: TRIALS_MAX, ..Self::new(known) },
+            None => match self.fallback.take().filter(|_| needs_fallback) {
+                Some(it) => *self = Self { trials: TRIALS_MAX, ..Self::new(it.known) },
                 None => return false,
             },
             Some(Observation::Loop(site, moment)) => {
@@ -94,6 +104,16 @@ impl BusyLoops {
             }
         }
         true
+    }
+
+    /// Notes that the current step ends its program with `failure`.
+    pub fn note_failure(&mut self, failure: &Failure) {
+        use Failure::{CpuLimit, FrozenClock, Spinning, Starvation};
+        // At a `MemoryLimit`, no other thread of the process has been waiting for its turn.
+        let is_avoidable =
+            matches!(failure, CpuLimit(_) | Spinning(_) | FrozenClock(_) | Starvation(_));
+        self.needs_fallback |=
+            is_avoidable && self.fallback.as_ref().is_some_and(|it| it.step == self.steps);
     }
 
     /// Notes that a thread's first time slice in the loop with `index` ends at `time`.

@@ -138,7 +138,7 @@ fn a_long_computation_makes_no_timeout_expire() {
     let cluster = Cluster::blocking_single(|| {
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || {
-            while COUNT.fetch_add(1, SeqCst) < 100_000_000 {}
+            while COUNT.fetch_add(1, SeqCst) < 300_000_000 {}
             sender.send(())
         });
         receiver.recv_timeout(Duration::from_secs(1)).unwrap();
@@ -158,7 +158,7 @@ fn a_long_computation_slows_no_earlier_use_of_its_loop() {
         let begin = Instant::now();
         count_to(4_000);
         assert!(begin.elapsed() < Duration::from_secs(1));
-        count_to(100_000_000);
+        count_to(300_000_000);
     });
     cluster.simulate(0..1).assert_holds();
 }

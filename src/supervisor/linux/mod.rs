@@ -225,9 +225,7 @@ impl Supervisor {
         self.tracer.snapshots.replace(kernel.snapshots.take());
         output.failure = self.watchdog.failure_of_step(&output);
         if let Some(failure) = &output.failure {
-            busy_loops
-                .iter_mut()
-                .for_each(|it| it.has_reached_limit |= failure.is_resource_limit());
+            busy_loops.iter_mut().for_each(|it| it.note_failure(failure));
             output.wake = None;
             self.kernel = Err(failure.clone());
         }

@@ -18,7 +18,8 @@ pub fn guest(main: fn()) -> Launch {
     }
     let test = std::thread::current().name().unwrap().to_owned();
     let mut launch = Launch::new(std::env::current_exe().unwrap(), "/");
-    launch.arguments = vec![test, "--exact".into(), "--nocapture".into(), "--quiet".into()];
+    launch.arguments =
+        [&test, "--exact", "--include-ignored", "--nocapture", "--quiet"].map(String::from).into();
     launch.environment = vec![("GUEST".into(), "1".into())];
     launch
 }
@@ -36,8 +37,8 @@ pub fn run(launch: &Launch) -> Vec<Output> {
 }
 
 /// A copy of `launch` for each revision of the rules.
-pub fn under_all_rules(launch: &Launch) -> [Launch; 4] {
-    [Rules::V1, Rules::V2, Rules::V3, Rules::V4].map(|rules| {
+pub fn under_all_rules(launch: &Launch) -> [Launch; 5] {
+    [Rules::V1, Rules::V2, Rules::V3, Rules::V4, Rules::V5].map(|rules| {
         let mut launch = launch.clone();
         launch.rules = rules;
         launch

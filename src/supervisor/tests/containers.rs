@@ -88,7 +88,7 @@ fn threads_have_the_same_schedule_and_times_as_outside() {
         };
         thread::scope(|scope| (0..3).for_each(|name| drop(scope.spawn(move || work(name)))));
     });
-    launch.rules = Rules::V4;
+    launch.rules = Rules::V5;
     for engine in ENGINES {
         assert_eq!(inside(engine, || run(&launch)), run(&launch), "{engine:?}");
     }

@@ -29,7 +29,7 @@ struct Run {
 
 fn run(folder: &TempDir, takes_stacks: bool) -> Run {
     let mut launch = Launch::new(folder.path().join("program"), "/");
-    launch.rules = Rules::V4;
+    launch.rules = Rules::V5;
     let run = with_tracer(|tracer| {
         let (mut process, mut threads) = (tracer.spawn(&launch).unwrap(), Vec::new());
         let wake = process.step(0).wake.unwrap();

@@ -95,6 +95,6 @@ fn an_emulated_instruction_with_blocked_signals_keeps_the_handlers() {
         SigSet::all().thread_block().unwrap();
         assert_eq!((vendor(), caught()), earlier);
     });
-    launch.rules = Rules::V4;
+    launch.rules = Rules::V5;
     check(&launch);
 }
