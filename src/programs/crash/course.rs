@@ -26,8 +26,13 @@ use crate::harness::verdict::{Verdict, Violation};
 /// The name of the property of a crash test.
 const PROPERTY: &str = "the check passes after each fault";
 
-/// Runs the command without a fault, and writes what it leaves to the folder `end`.
-fn record(workload: &Workload<'_>, end: &Path, options: &Options<'_>) -> Result<Recording, String> {
+/// Runs the command without a fault, and writes what it leaves to the folder `end`. If the C
+/// library holds back only the command's banner, it flushes each line from now on.
+fn record(
+    workload: &mut Workload<'_>,
+    end: &Path,
+    options: &Options<'_>,
+) -> Result<Recording, String> {
     let points_max = workload.test.points_max;
     let recording = supervised(|tracer| {
         workload.run(tracer, (Program::Command(None), Fault::Crash), &mut |moment| {
@@ -47,6 +52,13 @@ fn record(workload: &Workload<'_>, end: &Path, options: &Options<'_>) -> Result<
     } else if !recording.ending.is_success() {
         let advice = advice_on_tmp(&recording.calls, "\n");
         Err(format!("without any fault, the command {}{advice}", recording.ending.explanation()))
+    } else if recording.promises.has_banner()
+        && let Some(flushed) = workload.run_line_buffered(&recording)?
+        && flushed.ending.is_success()
+        && recording.promises.buffer_only_their_banner(&flushed.promises)
+    {
+        workload.is_line_buffered = true;
+        Ok(Recording { promises: flushed.promises, ..recording })
     } else {
         Ok(recording)
     }
@@ -175,14 +187,15 @@ impl Test {
         let of_user = self.folder.iter().map(|folder| folder.join(FAILURES));
         let own = [scratch.path().to_owned()].into_iter().chain(options.out.canonicalize());
         self.prepare(&prepared, &Vec::from_iter(of_user.chain(own)), options, supervisor_failure)?;
-        let workload = Workload {
+        let mut workload = Workload {
             test: self,
             supervisor_failure,
             scratch: scratch.path(),
             prepared: &prepared,
             roots: 0.into(),
+            is_line_buffered: false,
         };
-        let recording = &record(&workload, &end, options)?;
+        let recording = &record(&mut workload, &end, options)?;
         let moments = recording.moments(self.points_max, self.seed);
         let states = &States { workload: &workload, recording, moments };
         let checks =

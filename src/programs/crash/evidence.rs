@@ -142,17 +142,6 @@ impl Controls<'_> {
         Ok(None)
     }
 
-    /// The promises of a run in which the C library flushes each line, if it is otherwise the same.
-    fn flushed_promises(&self) -> Result<Option<Promises>, String> {
-        let States { workload, recording, .. } = self.states;
-        let program = (Program::LineBuffered, Fault::Crash);
-        let flushed = supervised(|tracer| workload.run(tracer, program, &mut |_| GO_ON))?;
-        // A program may behave otherwise at a terminal.
-        let is_same =
-            flushed.calls == recording.calls && flushed.promises.lines == recording.promises.lines;
-        Ok(is_same.then_some(flushed.promises))
-    }
-
     /// The verdict of a whole search that has found nothing, and the caveats of a pass.
     pub fn verdict(
         &self,
@@ -174,9 +163,9 @@ impl Controls<'_> {
         let Recording { calls, promises, leaves_process, mapped, .. } = self.states.recording;
         // A closure's promises are never buffered.
         let printed = (!self.checks.test.has_closures).then_some(promises);
-        let flushed = if printed.is_some() { self.flushed_promises()? } else { None };
-        let is_buffered = flushed.as_ref().is_some_and(|flushed| !promises.come_as_in(flushed));
-        caveats.extend(printed.and_then(|promises| promises.caveat(flushed.as_ref())));
+        let flushed = self.states.workload.run_line_buffered(self.states.recording)?;
+        let is_buffered = flushed.is_some_and(|flushed| !promises.come_as_in(&flushed.promises));
+        caveats.extend(printed.and_then(Promises::caveat));
         let buffered = "a promise waits in a buffer until after a later point: flush each line, \
                         or start the command with `stdbuf -oL`";
         caveats.extend(mapped.first().map(|name| {

@@ -65,23 +65,30 @@ impl Promises {
     }
 
     /// The number of lines that come first and together, if more than twice as many follow. Many
-    /// programs print their settings so, and a delay of these lines only weakens a pass.
+    /// programs print their settings so, and the user can't make them flush these lines.
     fn banner(&self) -> usize {
         let first = self.calls_before.chunk_by(PartialEq::eq).next().map_or(0, <[_]>::len);
         if self.lines.len() > 3 * first { first } else { 0 }
     }
 
-    /// Whether each promise after the banner follows the same point as in `flushed`, which has the
-    /// same promises from a run that flushes each line.
+    pub fn has_banner(&self) -> bool {
+        self.banner() > 0
+    }
+
+    /// Whether each promise follows the same point as in `flushed`, which has the same promises
+    /// from a run that flushes each line.
     pub fn come_as_in(&self, flushed: &Promises) -> bool {
-        self.calls_before[self.banner()..] == flushed.calls_before[self.banner()..]
+        self.calls_before == flushed.calls_before
+    }
+
+    /// Whether the banner comes later than in `flushed`, and no other promise does.
+    pub fn buffer_only_their_banner(&self, flushed: &Promises) -> bool {
+        let rest = self.banner()..;
+        !self.come_as_in(flushed) && self.calls_before[rest.clone()] == flushed.calls_before[rest]
     }
 
     /// The clause that weakens a pass, if some promises may have been buffered.
-    pub fn caveat(&self, flushed: Option<&Promises>) -> Option<String> {
-        if flushed.is_some_and(|flushed| flushed.calls_before != self.calls_before) {
-            return Some("the first promise is buffered, and tested only from its flush on".into());
-        }
+    pub fn caveat(&self) -> Option<String> {
         Some(format!("{} promises come at once, and may have been buffered", self.doubtful_batch?))
     }
 

@@ -13,10 +13,10 @@ use seedbed_supervisor::point::CallKind;
 
 use super::calls::{self, Call, CallLog, Injection};
 use super::folder::Size;
-use super::machine::{FOLDER, Machine, Role, SHM, SupervisorFailure, TMP};
+use super::machine::{FOLDER, Machine, Role, SHM, SupervisorFailure, TMP, supervised};
 use super::promises::Promises;
 use super::{Fault, Test};
-use crate::harness::one_shot::{Ending, Flow};
+use crate::harness::one_shot::{Ending, Flow, GO_ON};
 use crate::harness::random::Random;
 use crate::harness::scratch;
 
@@ -86,6 +86,8 @@ pub struct Workload<'a> {
     pub prepared: &'a Path,
     /// The number of folders that have been named in `scratch`.
     pub roots: AtomicU64,
+    /// Whether the C library flushes each line in all runs of the command.
+    pub is_line_buffered: bool,
 }
 
 pub fn uncopied(error: io::Error) -> String {
@@ -137,6 +139,20 @@ impl Workload<'_> {
         self.scratch.join(format!("machine-{:08}", self.roots.fetch_add(1, Ordering::Relaxed)))
     }
 
+    /// A run in which the C library flushes each line, if that can make a difference, and if the
+    /// run is otherwise like `recording`.
+    pub fn run_line_buffered(&self, recording: &Recording) -> Result<Option<Recording>, String> {
+        if self.test.has_closures || self.is_line_buffered {
+            return Ok(None);
+        }
+        let program = (Program::LineBuffered, Fault::Crash);
+        let flushed = supervised(|tracer| self.run(tracer, program, &mut |_| GO_ON))?;
+        // A program may behave otherwise at a terminal.
+        let is_same =
+            flushed.calls == recording.calls && flushed.promises.lines == recording.promises.lines;
+        Ok(is_same.then_some(flushed))
+    }
+
     /// Runs `program` on the disk that `fault` needs, and calls `visit` at each moment.
     pub fn run(
         &self,
@@ -157,7 +173,7 @@ impl Workload<'_> {
         devices.observer = Some(log.clone());
         devices.outside = Some(outside.clone());
         let mut machine = Machine::new((self.test, self.supervisor_failure), tracer, &root)?;
-        if let Program::LineBuffered = program {
+        if matches!(program, Program::LineBuffered) || self.is_line_buffered && given.is_none() {
             machine.namespace = machine.namespace.with_line_buffering();
         }
         let namespace = &machine.namespace;

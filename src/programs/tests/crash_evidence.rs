@@ -144,6 +144,13 @@ fn a_single_promise_in_the_buffer_of_glibc_is_noticed() {
     }
     let with_later_point = r#"sh -c "sed -n -e p -e 'w db' input; rm input""#;
     folder.expect(&crash(options, with_later_point), 3, "a promise waits in a buffer");
+    for (first, file, status, text) in
+        [(":", "db", 1, "after a crash"), ("echo new > db", "copy", 0, "no failure")]
+    {
+        let flushed = "for n in 1 2 3; do echo new >> db; echo new; done";
+        let as_banner = format!(r#"sh -c "{first}; sed -n -e p -e 'w {file}' input; {flushed}""#);
+        folder.expect(&crash(options, &as_banner), status, text);
+    }
 }
 
 fn a_process_that_outlives_a_disk_error_is_named() {
