@@ -1,6 +1,7 @@
 //! What the builder of a cluster has collected, and the test of the harness that it stands for.
 
 use std::env;
+use std::time::Duration;
 
 use seedbed_libtest::package::Package;
 use seedbed_programs::harness::front_end::{FrontEnd, Setting};
@@ -37,6 +38,9 @@ pub(crate) struct Definition {
     /// The closure of the step before the load, if that is one.
     pub before_load: Option<Main>,
     pub settings: Settings,
+    /// Whether some seeds have a long fault, if the test says so.
+    pub long_faults: Option<bool>,
+    pub fault_interval: Option<Duration>,
     pub limits: Limits,
     /// Whether the calls were chosen by their names, so that a closure might not know them.
     pub has_untyped_calls: bool,
@@ -64,7 +68,6 @@ impl Definition {
         let settings = Settings {
             time_limit: 5.0,
             rate: 10.0,
-            nemesis_interval: 1.0,
             latency_dist: Distribution::Exponential,
             front_end: FrontEnd::Builder,
             ..Settings::default()
@@ -76,6 +79,19 @@ impl Definition {
             ..File::default()
         };
         Definition { file, settings, ..Definition::default() }
+    }
+
+    /// The settings, with the defaults that depend on others.
+    fn whole_settings(&self) -> Settings {
+        let has_default_times = self.fault_interval.is_none()
+            && self.file.recovery.is_none()
+            && self.clients.iter().all(|it| it.table.own_history != Some(true));
+        let long_by_default = has_default_times && self.settings.can_have_long_faults();
+        Settings {
+            nemesis_interval: self.fault_interval.map_or(1.0, |it| it.as_secs_f64()),
+            long_faults: self.long_faults.unwrap_or(long_by_default),
+            ..self.settings.clone()
+        }
     }
 
     /// The list of the nodes, links or points that `setting` exposes to faults, or spares.
@@ -119,7 +135,7 @@ impl Definition {
         let mut file = File {
             server: tables(&self.servers),
             client: tables(&self.clients),
-            options: options::table(&self.settings, self.limits),
+            options: options::table(&self.whole_settings(), self.limits),
             ..self.file.clone()
         };
         file.server.iter_mut().for_each(|it| it.on_exit = it.on_exit.or(self.on_exit));
@@ -163,7 +179,8 @@ impl Definition {
         let mut name = origin.name.replace("::", "-");
         name.extend((origin.position > 0).then(|| format!("-{}", origin.position + 1)));
         let file = self.file_in(&origin, replayed.is_some())?;
-        let cluster = Cluster::defined(package.folder.join(name + ".toml"), &file, &self.settings)?;
+        let settings = self.whole_settings();
+        let cluster = Cluster::defined(package.folder.join(name + ".toml"), &file, &settings)?;
         let may_print_backtrace = env::var_os("RUST_BACKTRACE").is_some()
             && replayed.is_some_and(|trace| trace.property() != Some(WITHIN_LIMITS));
         let factor = if may_print_backtrace { REPLAY_ALLOWANCE } else { 1 };
@@ -171,7 +188,7 @@ impl Definition {
             memory_max: self.limits.memory_max.saturating_mul(factor.into()),
             cpu_max: self.limits.cpu_max.saturating_mul(factor),
         };
-        let mut test = Test::new(cluster, self.settings.clone(), limits)?;
+        let mut test = Test::new(cluster, settings, limits)?;
         test.origin = Some(origin);
         Ok(test)
     }

@@ -29,6 +29,11 @@ pub enum Fault {
     /// One server gets `SIGTERM`, as in a deployment. It may then exit with 0 or by that signal,
     /// and starts again when the fault ends.
     Stop,
+    /// The TCP connections of one node are reset at both ends, as by a firewall: all when the fault
+    /// begins, and then at a quarter of their requests and responses.
+    Reset,
+    /// Each packet to or from one node takes from 50 ms to a second more.
+    SlowLink,
 }
 
 impl Fault {
@@ -44,6 +49,8 @@ impl Fault {
             Fault::ClockSkew => Nemesis::ClockSkew,
             Fault::ClockJump => Nemesis::ClockJump,
             Fault::Stop => Nemesis::Command,
+            Fault::Reset => Nemesis::Reset,
+            Fault::SlowLink => Nemesis::SlowLink,
         }
     }
 }

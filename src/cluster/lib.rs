@@ -42,6 +42,7 @@
 //!    [before the load](Cluster::before_load) runs, and then the clients start.
 //! 2. For the [`duration`](Cluster::duration), the clients get steps, and faults come and go.
 //!    A step is left out if all clients are busy. A crashed server starts again, with its files.
+//!    In one seed in four, a [long fault](Cluster::long_faults) prolongs this.
 //! 3. After the [`recovery`](Cluster::recovery), each client gets a step a second until one is ok.
 //! 4. The clients get no further step, make their last checks, and return.
 //!

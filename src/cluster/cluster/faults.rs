@@ -13,7 +13,8 @@ use crate::tasks::{CustomFault, Leader};
 
 /// The faults.
 impl<O: Object> Cluster<O> {
-    /// Adds kinds of fault. Each kind comes and goes about once in two seconds.
+    /// Adds kinds of fault. Each kind comes and goes about once in two seconds, and some seeds
+    /// have a [long fault](Self::long_faults).
     pub fn faults(self, faults: impl IntoIterator<Item = Fault>) -> Self {
         faults.into_iter().fold(self, |cluster, fault| match fault {
             Fault::Stop => cluster.custom_fault(CustomFault::signal("stop", "SIGTERM")),
@@ -35,7 +36,14 @@ impl<O: Object> Cluster<O> {
     /// Sets the mean duration of a fault, and the mean time between two of one kind. The default is
     /// a second.
     pub fn fault_interval(self, interval: Duration) -> Self {
-        self.with(|it| it.settings.nemesis_interval = interval.as_secs_f64())
+        self.with(|it| it.fault_interval = Some(interval))
+    }
+
+    /// Sets whether one seed in four has one fault of 10 seconds to 2 minutes, which prolongs its
+    /// load. That is the default, unless the test sets [`fault_interval`](Self::fault_interval) or
+    /// [`recovery`](Self::recovery), or has clients with their own history.
+    pub fn long_faults(self, is_on: bool) -> Self {
+        self.with(|it| it.long_faults = Some(is_on))
     }
 
     /// Sets how many servers a pause, a crash or a power loss hits together. By default, that is

@@ -28,7 +28,8 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.settings.availability = share)
     }
 
-    /// Sets the time from the end of the faults to the last steps. The default is 10 seconds.
+    /// Sets the time from the end of the faults to the last steps. The default is 10 seconds. After
+    /// a fault of 10 seconds or more, the default first waits out TCP's backoff.
     pub fn recovery(self, time: Duration) -> Self {
         self.with(|it| it.file.recovery = Some(time.as_secs_f64()))
     }

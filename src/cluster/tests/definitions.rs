@@ -47,6 +47,7 @@ fn everything() -> Cluster {
         .custom_fault(CustomFault::command("leave", "remove").undo("add").timeout(5 * SECOND))
         .leader(Leader::command("who").timeout(6 * SECOND).share(0.25))
         .fault_interval(7 * SECOND)
+        .long_faults(true)
         .fault_targets([Target::MinorityThird])
         .partition_kinds([PartitionKind::OneWay])
         .faulty_nodes(["c"])
@@ -169,6 +170,7 @@ fn an_error_names_neither_a_file_nor_a_flag() {
         (crashing().fault_targets([Target::Minority]), "`Target::Minority` hits no node"),
         (crashing().spare("s1"), "`Fault::Crash` hits no node"),
         (plain().partition_kinds([PartitionKind::Ring]), "without `Fault::Partition`"),
+        (plain().long_faults(true), "`long_faults` has no effect"),
         (plain().spare("s9"), "`spare`: there is no node `s9`"),
         (plain().spare_point("nowhere"), "`spare_point`: `nowhere` names no point"),
         (plain().crash_stop("s1"), "`crash_stop` has no effect"),

@@ -3,6 +3,7 @@
 mod crashes;
 mod definitions;
 mod deployments;
+mod faults;
 mod from_cargo;
 mod histories;
 mod oracles;

@@ -70,6 +70,9 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
             settings.partition_kinds.clear();
         }
     }
+    if given("nemesis").is_some() && given("long-faults").is_none() {
+        settings.long_faults &= settings.can_have_long_faults();
+    }
     Ok(settings)
 }
 

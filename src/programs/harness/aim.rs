@@ -128,6 +128,9 @@ pub enum Source {
 pub struct Aims {
     pub source: Source,
     pub faults: Vec<AimedFault>,
+    /// The time that a long fault has inserted into the load. It brings no further drawn faults.
+    #[serde(skip)]
+    pub inserted: Period,
 }
 
 impl Aims {
@@ -152,7 +155,7 @@ impl Aims {
         for planned in faults.iter_mut().filter(is_shortened) {
             planned.end = planned.end.map(|end| end.min(planned.begin + SHORT_OUTAGE));
         }
-        Aims { source: Source::Drawn, faults: Vec::new() }
+        Aims { source: Source::Drawn, ..Aims::default() }
     }
 
     /// Whether the run has no aimed faults, and does not observe its points.

@@ -22,7 +22,8 @@
 //! | `one_shot` | a command that runs to its exit |
 //! | `front_end`, `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
-//! | `nemesis`, `transactions`, `strategies`, `preemptions`, `points`, `aim` | what a seed draws |
+//! | `nemesis`, `long_faults`, `points`, `aim` | the faults that a seed draws |
+//! | `transactions`, `strategies`, `preemptions` | its calls and its preemptions |
 //! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
@@ -40,6 +41,7 @@ pub mod keep_going;
 pub mod latency;
 pub mod limits;
 pub mod local_paths;
+pub mod long_faults;
 pub mod nemesis;
 pub mod one_shot;
 pub mod outside;

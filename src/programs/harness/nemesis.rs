@@ -156,8 +156,8 @@ fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
         Nemesis::Pause => at_targets(|node| Fault::Pause { node }),
         Nemesis::Crash => at_targets(|node| Fault::Crash { node }),
         Nemesis::PowerLoss => at_targets(|node| Fault::PowerLoss { node }),
-        // Only a cluster knows its commands, and a disk error needs a point.
-        Nemesis::Command | Nemesis::DiskError => Vec::new(),
+        // Only a cluster knows its commands and its links, and a disk error needs a point.
+        Nemesis::Command | Nemesis::Reset | Nemesis::SlowLink | Nemesis::DiskError => Vec::new(),
         Nemesis::ClockSkew | Nemesis::ClockJump => {
             vec![clock_offset(node, JUMP_MAX_MILLISECONDS, random)]
         }

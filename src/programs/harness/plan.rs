@@ -44,13 +44,18 @@ impl<F> PlannedFault<F> {
     }
 }
 
-/// A range of times that is removed from a plan.
+/// A range of times that is removed from a plan, or has been inserted into it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Period(pub Range<Time>);
 
 impl Period {
     /// The period from `begin` to the end of a load that lasts `duration`. The period may be empty.
     pub fn rest(begin: Time, duration: Time) -> Period {
         Period(begin.min(duration)..duration)
+    }
+
+    pub fn length(&self) -> Time {
+        self.0.end - self.0.start
     }
 
     /// The value of `time` after the period has been removed.

@@ -58,10 +58,12 @@ pub enum Nemesis {
     // The faults that the tables `[[fault]]` of a cluster file define.
     Command,
     DiskError,
+    Reset,
+    SlowLink,
 }
 
 impl Nemesis {
-    pub const ALL: [Nemesis; 10] = [
+    pub const ALL: [Nemesis; 12] = [
         Nemesis::Partition,
         Nemesis::Loss,
         Nemesis::Duplication,
@@ -72,6 +74,8 @@ impl Nemesis {
         Nemesis::PowerLoss,
         Nemesis::Command,
         Nemesis::DiskError,
+        Nemesis::Reset,
+        Nemesis::SlowLink,
     ];
 
     /// The name of this kind of fault in a report.
@@ -99,6 +103,12 @@ impl Nemesis {
     /// Whether the fault hits links, and not a node.
     pub fn is_of_network(self) -> bool {
         matches!(self, Nemesis::Partition | Nemesis::Loss | Nemesis::Duplication)
+            || self.needs_packets()
+    }
+
+    /// Whether only the network of a cluster has this fault.
+    pub fn needs_packets(self) -> bool {
+        matches!(self, Nemesis::Reset | Nemesis::SlowLink)
     }
 }
 
@@ -228,6 +238,14 @@ pub struct Settings {
     /// The mean duration of a fault, and the mean time between two of one kind
     #[cfg_attr(feature = "cli", arg(long, value_name = "SECONDS", default_value = "10"))]
     pub nemesis_interval: f64,
+    /// In one seed in four, lets one fault last from 10 seconds to 2 minutes
+    ///
+    /// The run gets that much longer, and has few requests in the further time.
+    #[cfg_attr(feature = "cli", arg(long, value_name = "BOOL", action = clap::ArgAction::Set))]
+    #[cfg_attr(feature = "cli", arg(num_args = 0..=1, require_equals = true))]
+    #[cfg_attr(feature = "cli", arg(default_value = "false", default_missing_value = "true"))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub long_faults: bool,
     /// The nodes that a crash, a power loss or a pause hits together [default: any of these]
     ///
     /// A minority is the largest one, and a majority the smallest. The three faults choose their
@@ -325,6 +343,7 @@ impl Default for Settings {
             latency_dist: Distribution::Constant,
             nemesis: Vec::new(),
             nemesis_interval: 10.0,
+            long_faults: false,
             nemesis_targets: Vec::new(),
             spared_points: Vec::new(),
             partition_kinds: Vec::new(),
@@ -356,6 +375,10 @@ impl Settings {
             let (kinds, fault) =
                 (name(Setting::PartitionKinds), Nemesis::Partition.request(self.front_end));
             return Err(format!("{kinds} has no effect without {fault}"));
+        }
+        if self.long_faults && !self.can_have_long_faults() {
+            let long = name(Setting::LongFaults);
+            return Err(format!("{long} has no effect without a fault that can last long"));
         }
         self.validate_targets()?;
         Pattern::parse_all(&self.spared_points, self.front_end)?;
@@ -394,6 +417,11 @@ impl Settings {
         };
         let nodes = counted(self.node_count, "node");
         Err(format!("`{request}` hits no node: it needs more than {nodes}"))
+    }
+
+    /// Whether any kind of fault is planned with an end, so that it can be prolonged.
+    pub fn can_have_long_faults(&self) -> bool {
+        self.nemesis.iter().any(|kind| !matches!(kind, Nemesis::ClockSkew | Nemesis::DiskError))
     }
 
     /// Whether nodes crash, lose power or pause.
@@ -438,6 +466,9 @@ impl Display for Settings {
         if !self.nemesis_targets.is_empty() {
             let targets = Vec::from_iter(self.nemesis_targets.iter().map(name_of));
             write!(f, " nemesis-targets={}", targets.join(","))?;
+        }
+        if self.long_faults {
+            write!(f, " long-faults")?;
         }
         Ok(())
     }

@@ -115,6 +115,8 @@ impl Test {
         settings.node_names.validate()?;
         if settings.nemesis.contains(&Nemesis::Command) {
             return Err("`--nemesis command` needs a cluster file with a `[[fault]]`".to_owned());
+        } else if let Some(kind) = settings.nemesis.iter().find(|kind| kind.needs_packets()) {
+            return Err(format!("{} needs a cluster file", kind.request(settings.front_end)));
         }
         Ok(Test { command, settings, limits, mode, is_fallback: false, revision: Revision::LATEST })
     }

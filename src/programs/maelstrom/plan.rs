@@ -6,6 +6,7 @@ use seedbed_supervisor::Site;
 use serde::{Deserialize, Serialize};
 
 use crate::harness::aim::{Aims, Scope};
+use crate::harness::long_faults;
 use crate::harness::nemesis::{self, Fault};
 use crate::harness::plan::{self, Period, PlannedFault};
 use crate::harness::points::Pattern;
@@ -82,6 +83,9 @@ pub struct Plan {
 impl Plan {
     pub fn of_seed(settings: &Settings, seed: u64, points: &PreemptionPoints) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
+        let mut faults = nemesis::faults(settings, seed, duration);
+        let inserted = long_faults::prolong_one(settings, seed, &mut faults, |it| it.kind(false));
+        let duration = duration + inserted.length();
         let mut generator = Generator::new(settings, seed);
         let mut random = Random::new(seed, "calls");
         let mut calls = Vec::new();
@@ -89,7 +93,8 @@ impl Plan {
         while settings.rate > 0.0 && time < duration {
             let client = random.index(settings.clients());
             calls.push(PlannedCall { time, client, operation: generator.operation() });
-            time = time.saturating_add(random.below(time::from_seconds(2.0 / settings.rate)));
+            let gap = random.below(time::from_seconds(2.0 / settings.rate));
+            time = long_faults::next_call(&inserted, time, gap);
         }
         let mut random = Random::new(seed, "boots");
         let mut plan = Plan {
@@ -103,8 +108,8 @@ impl Plan {
             duration,
             calls,
             pins_clients: false,
-            faults: nemesis::faults(settings, seed, duration),
-            aims: Aims::default(),
+            faults,
+            aims: Aims { inserted, ..Aims::default() },
             interleaving: Some(Interleaving::of_seed(seed, settings.node_count)),
             preemptions: Vec::new(),
             busy_loops: points.busy_loops.clone(),
@@ -164,7 +169,8 @@ impl Plan {
     pub fn add_aims(&mut self, settings: &Settings) {
         let kind = |fault: &Fault| fault.kind(false);
         let (spared, faults) = (self.scope(settings).spared, &mut self.faults);
-        self.aims = Aims::of_seed(settings, (self.seed, self.nodes, &spared), faults, kind);
+        self.aims.source =
+            Aims::of_seed(settings, (self.seed, self.nodes, &spared), faults, kind).source;
     }
 
     /// What the aimed faults of this plan depend on.
@@ -220,7 +226,7 @@ impl Plan {
         };
         (1..=NODES_MAX).contains(&self.nodes)
             && (1..=CLIENTS_MAX).contains(&self.client_nodes.len())
-            && self.duration <= time::from_seconds(SECONDS_MAX)
+            && self.duration <= time::from_seconds(SECONDS_MAX) + long_faults::LENGTHS.end()
             && [0, self.nodes].contains(&self.boots.len())
             && self.boots.iter().all(|boot| *boot < BOOT_SPAN)
             && self.client_nodes.iter().all(|client_node| *client_node < self.nodes)

@@ -1,5 +1,6 @@
 //! A cluster: its definition, checked and without placeholders.
 
+use std::net::IpAddr;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -52,6 +53,8 @@ pub struct Cluster {
     pub operations: Option<Vec<String>>,
     /// The time from the end of the load and of all faults to the final reads.
     pub recovery: Time,
+    /// Whether the definition has no `recovery`, so that a long fault may prolong it.
+    pub has_default_recovery: bool,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     pub may_stay_unavailable: bool,
     /// The number of servers that may stay down for good, while all clients must still be served.
@@ -252,6 +255,7 @@ impl Cluster {
             model: file.model.clone(),
             operations: file.operations.clone(),
             recovery: duration("recovery", file.recovery.unwrap_or(RECOVERY_SECONDS))?,
+            has_default_recovery: file.recovery.is_none(),
             step_timeout: duration(
                 front_end.name(Setting::StepTimeout),
                 file.step_timeout.unwrap_or(STEP_SECONDS),
@@ -318,6 +322,16 @@ impl Cluster {
     /// own.
     pub fn driven_clients(&self) -> impl Iterator<Item = usize> {
         self.clients().filter(|client| matches!(self.nodes[*client].role, Role::Client))
+    }
+
+    /// Whether any client chooses its own calls, and prints its history.
+    pub fn has_own_histories(&self) -> bool {
+        self.nodes.iter().any(|node| matches!(node.role, Role::ClientWithHistory))
+    }
+
+    /// The index of the node that has this IPv4 or IPv6 `address`.
+    pub fn node_at(&self, address: IpAddr) -> Option<usize> {
+        self.nodes.iter().position(|it| address == it.address || address == ipv6_of(it.address))
     }
 
     /// Whether any node runs a closure of `seedbed-cluster`.

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use seedbed_supervisor::network::{Payload, Segment, ipv6_of};
+use seedbed_supervisor::network::{Payload, Segment};
 
 use super::cluster::Cluster;
 use super::listing;
@@ -39,9 +39,8 @@ fn compare<T: PartialEq>(
 
 /// The address of a packet's destination, with the name of its node if it has one.
 fn destination(cluster: &Cluster, address: SocketAddr) -> String {
-    let has_it = |own| [std::net::IpAddr::V4(own), ipv6_of(own).into()].contains(&address.ip());
-    let node = cluster.nodes.iter().find(|node| has_it(node.address));
-    node.map_or(address.to_string(), |node| format!("{}:{}", node.name, address.port()))
+    let node = cluster.node_at(address.ip());
+    node.map_or(address.to_string(), |node| format!("{}:{}", cluster.name_of(node), address.port()))
 }
 
 /// A packet in words, with its bytes around the first one in which `other` differs from it.

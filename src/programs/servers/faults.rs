@@ -2,6 +2,7 @@
 //! cluster's targets.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,9 @@ use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings, Target, name_of};
 use crate::harness::time::Time;
 
+/// The milliseconds that a slow link may add to the latency of each packet.
+const SLOW_LINK_DELAYS: Range<u16> = 50..1_000;
+
 /// A fault of a cluster, with the links or the index of the node that it hits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -25,6 +29,14 @@ pub enum Fault {
     Loss(BTreeSet<Link>),
     /// The given links deliver some packets twice.
     Duplication(BTreeSet<Link>),
+    /// The TCP connections over the given links are reset: all when the fault begins, and some
+    /// when they carry data.
+    Reset(BTreeSet<Link>),
+    /// Each packet over `links` takes so many `milliseconds` more.
+    SlowLink {
+        links: BTreeSet<Link>,
+        milliseconds: u16,
+    },
     Pause(usize),
     Crash(usize),
     PowerLoss(usize),
@@ -121,6 +133,8 @@ impl Fault {
             Fault::Partition(_) | Fault::AtLeader(LeaderFault::Partition) => Nemesis::Partition,
             Fault::Loss(_) => Nemesis::Loss,
             Fault::Duplication(_) => Nemesis::Duplication,
+            Fault::Reset(_) => Nemesis::Reset,
+            Fault::SlowLink { .. } => Nemesis::SlowLink,
             Fault::Pause(_) | Fault::AtLeader(LeaderFault::Pause) => Nemesis::Pause,
             Fault::Crash(_) | Fault::AtLeader(LeaderFault::Crash) => Nemesis::Crash,
             Fault::PowerLoss(_) | Fault::AtLeader(LeaderFault::PowerLoss) => Nemesis::PowerLoss,
@@ -133,7 +147,11 @@ impl Fault {
 
     pub fn links(&self) -> Option<&BTreeSet<Link>> {
         match self {
-            Fault::Partition(links) | Fault::Loss(links) | Fault::Duplication(links) => Some(links),
+            Fault::Partition(links)
+            | Fault::Loss(links)
+            | Fault::Duplication(links)
+            | Fault::Reset(links)
+            | Fault::SlowLink { links, .. } => Some(links),
             _ => None,
         }
     }
@@ -158,6 +176,10 @@ impl Fault {
             Fault::Partition(ref links) => format!("partition: {}", sides(links, cluster)),
             Fault::Loss(_) => "packets are lost".to_owned(),
             Fault::Duplication(_) => "packets are duplicated".to_owned(),
+            Fault::Reset(ref links) => format!("connections are reset: {}", listed(links, cluster)),
+            Fault::SlowLink { ref links, milliseconds } => {
+                format!("packets take {milliseconds} ms more: {}", listed(links, cluster))
+            }
             Fault::Pause(node) => format!("{} pauses", cluster.name_of(node)),
             Fault::Crash(node) => format!("{} crashes", cluster.name_of(node)),
             Fault::PowerLoss(node) => format!("{} loses power", cluster.name_of(node)),
@@ -193,6 +215,8 @@ impl Fault {
             Fault::Partition(_) => "the partition heals".to_owned(),
             Fault::Loss(_) => "the loss of packets ends".to_owned(),
             Fault::Duplication(_) => "the duplication of packets ends".to_owned(),
+            Fault::Reset(_) => "the resets of connections end".to_owned(),
+            Fault::SlowLink { .. } => "the links are fast again".to_owned(),
             Fault::Pause(node) => format!("{} resumes", cluster.name_of(node)),
             Fault::ClockJump { node, .. } => {
                 format!("{}'s clock jumps back", cluster.name_of(node))
@@ -209,6 +233,15 @@ impl Fault {
             }
         })
     }
+}
+
+/// Names `links` as the settings do: `a-b` for both directions, and `a->b` for one.
+fn listed(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
+    let name = |&[from, to]: &Link| {
+        let sign = if links.contains(&[to, from]) { (from < to).then_some("-")? } else { "->" };
+        Some([cluster.name_of(from), sign, cluster.name_of(to)].concat())
+    };
+    Vec::from_iter(links.iter().filter_map(name)).join(", ")
 }
 
 /// Describes a partition that blocks `links`, as in `c | a b` with the smaller side first, or
@@ -268,6 +301,10 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
             return Err(format!("{request} hits no server: all are spared"));
         }
     }
+    if settings.long_faults && cluster.has_own_histories() {
+        let [long, own] = [Setting::LongFaults, Setting::OwnHistory].map(|it| front_end.name(it));
+        return Err(format!("`{long}` prolongs the load, which a client with `{own}` can't know"));
+    }
     let restarts = settings.nemesis.iter().any(|kind| kind.kills());
     if targets.crash_stop.iter().any(|node| !restarts || !targets.nodes.contains(node)) {
         let name = front_end.name(Setting::CrashStop);
@@ -288,27 +325,58 @@ fn links_between(
     hit.map(|((_, from), (_, to))| [from, to]).filter(|it| cluster.targets.may_fail(*it)).collect()
 }
 
-/// Draws the faults that the cluster file defines. They come and go like the pauses of one server.
-fn draw_commands(
+/// Draws faults that come and go like the pauses of one of `nodes`. `fault_at` draws each of them
+/// for its node.
+fn draw_like_pauses(
+    settings: &Settings,
+    nodes: &[usize],
+    duration: Time,
+    mut random: Random,
+    fault_at: &dyn Fn(usize, &mut Random) -> Fault,
+) -> Vec<PlannedFault<Fault>> {
+    let (nemesis, nemesis_targets) = (vec![Nemesis::Pause], vec![Target::One]);
+    let like_pauses =
+        Settings { node_count: nodes.len(), nemesis, nemesis_targets, ..settings.clone() };
+    let pauses = nemesis::faults(&like_pauses, random.below(u64::MAX), duration);
+    let replace = |PlannedFault { begin, end, fault }: PlannedFault<nemesis::Fault>| {
+        Some(PlannedFault { begin, end, fault: fault_at(nodes[fault.node()?], &mut random) })
+    };
+    pauses.into_iter().filter_map(replace).collect()
+}
+
+/// Draws the faults that Maelstrom's nodes lack: those that the cluster file defines, which hit one
+/// server, and resets and slow links, which hit the links of one node.
+fn draw_own_kinds(
     cluster: &Cluster,
     settings: &Settings,
     seed: u64,
     duration: Time,
 ) -> Vec<PlannedFault<Fault>> {
-    if !settings.nemesis.contains(&Nemesis::Command) {
-        return Vec::new();
-    }
-    let servers = cluster.faulty_servers();
-    let (nemesis, nemesis_targets) = (vec![Nemesis::Pause], vec![Target::One]);
-    let like_pauses =
-        Settings { node_count: servers.len(), nemesis, nemesis_targets, ..settings.clone() };
-    let mut random = Random::new(seed, "commands");
-    let pauses = nemesis::faults(&like_pauses, random.below(u64::MAX), duration);
-    let command = |PlannedFault { begin, end, fault }: PlannedFault<nemesis::Fault>| {
-        let (index, node) = (random.index(cluster.tasks.faults.len()), servers[fault.node()?]);
-        Some(PlannedFault { begin, end, fault: Fault::Command { index, node } })
+    let links = links_between(&sites(cluster), cluster, &|_, _| true);
+    let links_of = |node| links.iter().copied().filter(|link| link.contains(&node)).collect();
+    let linked = Vec::from_iter(BTreeSet::from_iter(links.iter().flatten().copied()));
+    let mut faults = Vec::new();
+    let mut add = |kind, purpose: &str, nodes: &[usize], at: &dyn Fn(_, &mut Random) -> _| {
+        if settings.nemesis.contains(&kind) && !nodes.is_empty() {
+            faults.extend(draw_like_pauses(
+                settings,
+                nodes,
+                duration,
+                Random::new(seed, purpose),
+                at,
+            ));
+        }
     };
-    pauses.into_iter().filter_map(command).collect()
+    add(Nemesis::Command, "commands", &cluster.faulty_servers(), &|node, random| Fault::Command {
+        index: random.index(cluster.tasks.faults.len()),
+        node,
+    });
+    add(Nemesis::Reset, "resets", &linked, &|node, _| Fault::Reset(links_of(node)));
+    add(Nemesis::SlowLink, "slow links", &linked, &|node, random| {
+        let milliseconds = SLOW_LINK_DELAYS.start + random.index(SLOW_LINK_DELAYS.len()) as u16;
+        Fault::SlowLink { links: links_of(node), milliseconds }
+    });
+    faults
 }
 
 /// Aims the `share` of `faults` at the leader. The faults of one kind that begin together are
@@ -342,7 +410,7 @@ pub fn draw(
     let links = |is_hit: &dyn Fn(usize, usize) -> bool| links_between(&sites, cluster, is_hit);
     let mut drawn = nemesis::faults(&part(settings, true, sites.len()), seed, duration);
     drawn.extend(nemesis::faults(&part(settings, false, targets.nodes.len()), seed, duration));
-    let mut faults = draw_commands(cluster, settings, seed, duration);
+    let mut faults = draw_own_kinds(cluster, settings, seed, duration);
     for PlannedFault { begin, mut end, fault: abstract_fault } in drawn {
         let node = abstract_fault.node().map_or(0, |index| targets.nodes[index]);
         let fault = match abstract_fault {

@@ -130,7 +130,7 @@ impl Commands {
         launch.rules = match revision {
             Revision::First => Rules::V3,
             Revision::Recovery | Revision::Writeback => Rules::V4,
-            Revision::TimeSlices => Rules::V5,
+            Revision::TimeSlices | Revision::LongFaults => Rules::V5,
         };
         launch
     }

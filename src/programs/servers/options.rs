@@ -10,13 +10,14 @@ use crate::harness::limits::Limits;
 use crate::harness::settings::Settings;
 
 /// The keys of the table that are fields of [`Settings`].
-pub const OPTIONS: [&str; 12] = [
+pub const OPTIONS: [&str; 13] = [
     "time-limit",
     "rate",
     "latency",
     "latency-dist",
     "nemesis",
     "nemesis-interval",
+    "long-faults",
     "nemesis-targets",
     "partition-kinds",
     "availability",

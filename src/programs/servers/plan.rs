@@ -11,6 +11,7 @@ use super::faults::{self, Fault};
 use super::permanent;
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
+use crate::harness::long_faults;
 use crate::harness::plan::{self, Period, PlannedFault};
 use crate::harness::preemptions::{
     LONG_DELAY_MAX, PlannedPreemption, PreemptionPoints, SHORT_DELAY,
@@ -175,6 +176,13 @@ impl Plan {
         seed: u64,
     ) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
+        let (mut faults, targets) =
+            (faults::draw(cluster, settings, seed, duration), &cluster.targets);
+        let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
+        let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
+        permanent::add(cluster, settings, seed, duration, &mut faults);
+        let inserted = long_faults::prolong_one(settings, seed, &mut faults, Fault::kind);
+        let duration = duration + inserted.length();
         let clients = Vec::from_iter(cluster.driven_clients());
         let (mut random, mut time) = (Random::new(seed, "calls"), 0);
         let mut calls = Vec::new();
@@ -183,16 +191,12 @@ impl Plan {
                 break;
             }
             calls.push(PlannedCall { time, client: clients[random.index(clients.len())], request });
-            time = time.saturating_add(random.below(time::from_seconds(2.0 / settings.rate)));
+            let gap = random.below(time::from_seconds(2.0 / settings.rate));
+            time = long_faults::next_call(&inserted, time, gap);
         }
         form_bursts(&mut calls, cluster, seed);
         let latency =
             cluster.latencies.get(Random::new(seed, "latency").index(cluster.latencies.len()));
-        let (mut faults, targets) =
-            (faults::draw(cluster, settings, seed, duration), &cluster.targets);
-        let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
-        let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
-        permanent::add(cluster, settings, seed, duration, &mut faults);
         Plan {
             seed,
             clients: cluster.clients().collect(),
@@ -201,7 +205,7 @@ impl Plan {
             calls,
             pins_clients: false,
             faults,
-            aims,
+            aims: Aims { inserted, ..aims },
             preemptions: Vec::new(),
             busy_loops: Vec::new(),
             latency: latency
@@ -222,7 +226,7 @@ impl Plan {
             planned.fault.is_valid(cluster)
                 && (planned.begin..=self.duration).contains(&planned.end.unwrap_or(self.duration))
         };
-        self.duration <= time::from_seconds(SECONDS_MAX)
+        self.duration <= time::from_seconds(SECONDS_MAX) + long_faults::LENGTHS.end()
             && !self.clients.is_empty()
             && self.clients.is_sorted_by(|one, next| one < next)
             && self.clients.iter().all(|client| cluster.clients().contains(client))

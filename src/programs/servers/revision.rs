@@ -19,8 +19,10 @@ pub enum Revision {
     Writeback,
     /// Each preemption counts its own passes, and a time slice can end in a busy loop.
     TimeSlices,
+    /// A long fault prolongs the default recovery.
+    LongFaults,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::TimeSlices;
+    pub const LATEST: Revision = Revision::LongFaults;
 }

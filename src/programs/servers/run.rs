@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::ops::Range;
 
 use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use seedbed_supervisor::{Preemption, Switch};
@@ -196,6 +197,9 @@ pub struct Run {
     /// The nodes whose assertions may still have been in a buffer at the end.
     #[serde(skip)]
     pub unflushed: Vec<usize>,
+    /// The servers that are down at the end.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub down: Vec<usize>,
     /// The crash points that the nodes have reached.
     #[serde(skip)]
     pub points: RunPoints,
@@ -360,6 +364,13 @@ impl Run {
         self.events[index..].iter().find(is_end).map(|end| end.timestamp)
     }
 
+    /// The periods of the faults that have ended.
+    pub fn ended_faults(&self) -> impl Iterator<Item = Range<Time>> {
+        self.events.iter().enumerate().filter_map(|(index, TimedEvent { timestamp, .. })| {
+            Some(timestamp.time..self.end_of_fault(index)?.time)
+        })
+    }
+
     /// The nodes that a fault keeps down at the end of the run, each with the time of that fault.
     pub fn killed_for_good(&self) -> BTreeMap<usize, Time> {
         let mut all = BTreeMap::new();
@@ -412,7 +423,7 @@ impl Run {
             .chain(self.stacks.threads.iter().map(|thread| thread.node))
             .chain(self.failed_node)
             .chain(self.not_undone)
-            .chain(self.unstopped.iter().copied())
+            .chain(self.unstopped.iter().chain(&self.down).copied())
             .chain(
                 self.unreached
                     .iter()

@@ -5,6 +5,7 @@
 //! their final calls.
 
 mod aimed;
+mod backoff;
 mod clients;
 mod contacts;
 mod core_file;
@@ -193,6 +194,8 @@ struct Simulation<'a> {
     logged_leader: Option<usize>,
     /// The time from the end of the load and of all faults to the final calls.
     recovery: Time,
+    /// The time from which the recovery and the timeouts of readiness count at the earliest.
+    calm: Time,
     final_calls: FinalCalls,
     phase: Phase,
     now: Time,
@@ -319,6 +322,7 @@ impl<'a> Simulation<'a> {
             coverage: BTreeMap::new(),
             logged_leader: None,
             recovery: test.cluster.recovery,
+            calm: 0,
             final_calls: FinalCalls::default(),
             phase: Phase::Startup,
             now: 0,
@@ -454,7 +458,8 @@ impl<'a> Simulation<'a> {
             self.schedule(self.now + POLL_INTERVAL, Pending::EndOfLoad);
             return;
         }
-        let recovered = self.now + self.recovery;
+        self.calm = self.calm.max(self.end_of_backoff().unwrap_or(0));
+        let recovered = self.now.max(self.calm) + self.recovery;
         if self.test.has_final_phase() {
             self.schedule(recovered, Pending::FinalPhase);
         } else {
@@ -526,6 +531,10 @@ impl<'a> Simulation<'a> {
             self.run.are_servers_unheard = self.are_servers_unheard();
             let is_stopping = |it: &usize| matches!(self.machines[*it].life, Life::Stopping(_));
             self.run.unstopped = self.cluster.servers().filter(is_stopping).collect();
+        }
+        if self.test.revision >= Revision::LongFaults {
+            let is_down = |it: &usize| !self.machines[*it].life.is_up();
+            self.run.down = self.cluster.servers().filter(is_down).collect();
         }
         for node in 0..self.machines.len() {
             self.flush_log(node);

@@ -18,7 +18,7 @@ use crate::harness::settings::{Nemesis, Settings, name_of};
 use crate::harness::shard::Divide;
 use crate::harness::store::Format;
 use crate::harness::summary::{self, Digests, Summarize};
-use crate::harness::time;
+use crate::harness::time::{self, Time};
 use crate::harness::totals::{self, Outcomes, Totals, add};
 use crate::harness::verdict::{Skip, Verdict};
 
@@ -129,6 +129,12 @@ pub struct Statistics {
     /// The nodes that a fault has kept down to the end, in the runs with a verdict.
     #[serde(default)]
     stayed_down: ByNode,
+    /// The length of the longest fault that has ended, in the runs that hold.
+    #[serde(default)]
+    longest_fault: Time,
+    /// The number of runs at whose end all servers are up. An older shard has not counted these.
+    #[serde(default)]
+    runs_with_all_servers: u64,
     /// The number of faults for which the leader was found.
     #[serde(default)]
     aimed: u64,
@@ -150,6 +156,8 @@ impl totals::Statistics for Statistics {
             add(self.assertions.entry(message).or_default(), runs);
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
+        add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
+        self.longest_fault = self.longest_fault.max(next.longest_fault);
         self.exited.add(next.exited);
         self.left.add(next.left);
         self.upgraded.add(next.upgraded);
@@ -223,6 +231,7 @@ impl Summarize for Test {
             unflushed: of_run(&mut run.unflushed.iter().copied()),
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
             runs_with_recovery: 1,
+            runs_with_all_servers: run.down.is_empty().into(),
             ..Statistics::default()
         };
         let mut totals = Totals {
@@ -238,6 +247,8 @@ impl Summarize for Test {
         if *verdict == Verdict::Holds {
             let upgrades =
                 events().filter(|it| matches!(it, Event::Restart { is_upgrade: true, .. }));
+            totals.statistics.longest_fault =
+                run.ended_faults().map(|it| it.end - it.start).max().unwrap_or(0);
             totals.statistics.upgraded = of_run(&mut upgrades.flat_map(Event::nodes));
             totals.statistics.stayed_down = of_run(&mut run.killed_for_good().into_keys());
         }
@@ -405,6 +416,11 @@ impl Summarize for Test {
         let at_leader = (aimed > 0).then(|| format!("{aimed} aimed at the leader"));
         let faults = Vec::from_iter(faults.chain(at_leader));
         lines.extend((!faults.is_empty()).then(|| format!("faults: {}", faults.join(", "))));
+        if let longest @ 1.. = totals.statistics.longest_fault {
+            let are_all_back = totals.statistics.runs_with_all_servers == totals.runs();
+            let servers = if are_all_back { ", and every server comes back" } else { "" };
+            lines.push(format!("the longest fault lasts {}{servers}", time::shown(longest)));
+        }
         lines.extend(totals.points.line());
         lines.extend(totals.statistics.upgraded.notes(|name| format!("{name} is upgraded")));
         lines.extend(totals.statistics.stayed_down.notes(|name| format!("{name} stays down")));
@@ -436,6 +452,8 @@ impl Summarize for Test {
             "unsynced_operations": totals.statistics.unsynced,
             "undone_operations": totals.statistics.undone,
             "aimed_at_leader": totals.statistics.aimed,
+            "longest_fault_microseconds": totals.statistics.longest_fault,
+            "runs_with_all_servers": totals.statistics.runs_with_all_servers,
             "exited": totals.statistics.exited,
             "left": totals.statistics.left,
             "stopped": totals.statistics.stopped,

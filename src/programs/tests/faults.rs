@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use libtest_mimic::Trial;
 use serde_json::Value;
 
+use crate::clusters::{report, store, with_file};
 use crate::common::{Folder, SMALL, test_of};
 
 pub fn all() -> Vec<Trial> {
     trials![
+        programs_and_files_get_long_faults_only_on_request,
         faults_hit_as_many_nodes_as_their_targets_have,
         replicas_in_memory_survive_only_while_one_is_up,
         nodes_count_from_one_unless_their_number_is_given,
@@ -91,4 +93,26 @@ fn only_lww_kv_ignores_create_if_not_exists() {
     older.as_object_mut().unwrap().remove("supervisor_revision");
     folder.write("older.json", &older.to_string());
     folder.expect("replay older.json --confirm-command", 0, "from lww-kv: cas_ok");
+}
+
+fn programs_and_files_get_long_faults_only_on_request() {
+    let folder = Folder::new();
+    for (flag, is_long) in [("", false), ("--long-faults", true)] {
+        let options = "--nodes 1 --time-limit 2 --nemesis pause --nemesis-interval 0.2 --seeds 2";
+        let test = test_of("echo", &format!("{options} --save run.json {flag}"), "none");
+        folder.expect(&test, 0, "no violation");
+        assert_eq!(folder.json("run.json")["plan"]["duration"].as_u64() > Some(9_000_000), is_long);
+        folder.expect("replay run.json --confirm-command", 0, "");
+    }
+    folder.expect(&test_of("echo", "--nemesis reset", "none"), 2, "needs a cluster file");
+    for (key, flag, is_long) in [
+        ("", "", false),
+        ("long-faults = true", "", true),
+        ("long-faults = true", "--long-faults=false", false),
+    ] {
+        let folder = with_file(&store("set").replace("[options]", &format!("[options]\n{key}")));
+        let passed = report(&folder, &format!("--nemesis crash --seeds 2 {flag}"), 0);
+        let longest = passed["statistics"]["longest_fault_microseconds"].as_u64().unwrap();
+        assert_eq!(longest >= 10_000_000, is_long);
+    }
 }

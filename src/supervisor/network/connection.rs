@@ -380,6 +380,17 @@ impl Connection {
         }
     }
 
+    /// The time at which the connection next retransmits, if it waits for an acknowledgement.
+    pub fn next_retransmission(&self) -> Option<Time> {
+        self.retransmission.map(|it| it.last + it.timeout)
+    }
+
+    /// The packet from the peer's address that would reset this connection.
+    pub fn forged_reset(&self) -> Packet {
+        let payload = Payload::Tcp { epoch: self.epoch, segment: Segment::Reset };
+        Packet { from: self.peer, to: self.local, payload }
+    }
+
     pub fn expire(&mut self, context: &mut Context<'_>) {
         let (now, options) = (context.now, context.options);
         let is_too_late = |since| options.user_timeout.is_some_and(|limit| now >= since + limit);

@@ -32,6 +32,7 @@ pub(crate) use {
 };
 
 use crate::time::Time;
+use connection::{Connection, State};
 pub(crate) use stack::Stack;
 pub use stack::ipv6_of;
 
@@ -74,6 +75,21 @@ impl Interface {
     /// The time at which the next TCP timer is due, in nanoseconds since the run began.
     pub fn next_timer(&self) -> Option<u64> {
         self.stack().next_timer().map(Time::unsigned_nanos)
+    }
+
+    /// The time by which each connection that waits for an acknowledgement has retransmitted, in
+    /// nanoseconds since the run began.
+    pub fn end_of_backoff(&self) -> Option<u64> {
+        let stack = self.stack();
+        let times = stack.sockets.values().filter_map(|it| it.connection()?.next_retransmission());
+        times.max().map(Time::unsigned_nanos)
+    }
+
+    /// For each established connection, a packet for this machine that would reset it.
+    pub fn forged_resets(&self) -> Vec<Packet> {
+        let stack = self.stack();
+        let all = stack.sockets.values().filter_map(|socket| socket.connection());
+        all.filter(|it| it.state == State::Established).map(Connection::forged_reset).collect()
     }
 
     /// Whether the readiness of one of the program's sockets has changed, so that the program

@@ -232,7 +232,7 @@ impl Aimer {
         }
         let scope = scope();
         Aimer(Some(Rc::new(RefCell::new(State {
-            draw: (aims.source == Source::Drawn).then(|| Draw::new(&scope)),
+            draw: (aims.source == Source::Drawn).then(|| Draw::new(&scope, &aims.inserted)),
             scope,
             pending: aims.faults.clone(),
             struck: Vec::new(),
@@ -323,7 +323,7 @@ impl Aimer {
         let has_match = |pattern: &Pattern| reached.spared.iter().any(|key| pattern.matches(key));
         let patterns = scope.spared.iter().map(|it| (it.text.clone(), has_match(it))).collect();
         (
-            Aims { source: Source::Listed, faults: struck.clone() },
+            Aims { source: Source::Listed, faults: struck.clone(), ..Aims::default() },
             Reached { missed, patterns, ..reached.clone() },
         )
     }

@@ -13,6 +13,7 @@ use seedbed_supervisor::point::DiskError;
 use super::scope::Scope;
 use super::{Effect, SHORT_OUTAGE};
 use crate::harness::nemesis;
+use crate::harness::plan::Period;
 use crate::harness::points::Stage;
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};
@@ -69,6 +70,8 @@ struct Start {
 /// The state by which a run draws its aimed faults.
 pub(super) struct Draw {
     random: Random,
+    /// The part of the load in which no fault becomes available.
+    inserted: Period,
     /// The latest boot or recovery of each node.
     starts: BTreeMap<usize, Start>,
     /// The most points that any boot or recovery has counted.
@@ -94,13 +97,14 @@ fn target_in_boot(seed: u64) -> u64 {
 }
 
 impl Draw {
-    pub fn new(scope: &Scope) -> Draw {
+    pub fn new(scope: &Scope, inserted: &Period) -> Draw {
+        let duration = inserted.moved(scope.duration);
         let mut random = Random::new(scope.seed, "points");
         let booting = scope.nodes.get(random.index(scope.nodes.len()));
         let boot = || Start { counted: 0, target: Some(target_in_boot(scope.seed)) };
         let kinds = scope.settings.nemesis.iter().filter(|kind| super::KINDS.contains(kind));
         // The random faults of one kind come once in two intervals.
-        let usual = kinds.count() as u64 * scope.duration
+        let usual = kinds.count() as u64 * duration
             / (2 * time::from_seconds(scope.settings.nemesis_interval));
         let parity = scope.seed % 2;
         let faults = FAULTS_MIN[parity as usize].max(usual * (1 + parity) / 2);
@@ -108,7 +112,8 @@ impl Draw {
             starts: booting.map(|node| (*node, boot())).into_iter().collect(),
             longest_start: 0,
             faults,
-            head_start: random.below(scope.duration + scope.duration / 4 + 1),
+            inserted: inserted.clone(),
+            head_start: random.below(duration + duration / 4 + 1),
             used: 0,
             recoveries_left: faults / 2,
             new_point_one_in: NEW_POINT_ONE_IN[random.index(NEW_POINT_ONE_IN.len())],
@@ -139,7 +144,9 @@ impl Draw {
     }
 
     fn is_due_in_load(&mut self, scope: &Scope, visit: &Visit) -> bool {
-        let available_at = |time| (time * self.faults + self.head_start) / scope.duration.max(1);
+        let duration = self.inserted.moved(scope.duration).max(1);
+        let available_at =
+            |time| (self.inserted.moved(time) * self.faults + self.head_start) / duration;
         let available = visit.time.map_or(0, available_at);
         let odds = self.new_point_one_in
             * (visit.earlier + 1).max(NEW_VISITS)

@@ -109,6 +109,8 @@ impl Timeline<'_> {
             Fault::Crash(_) => ("down", 0.0),
             Fault::PowerLoss(_) => ("down", 1.0),
             Fault::Loss(_) | Fault::ClockSkew { .. } | Fault::ClockJump { .. } => ("other", 1.0),
+            Fault::Reset(_) => ("other", 0.0),
+            Fault::SlowLink { .. } => ("pause", 1.0),
             Fault::Pause(_) => ("pause", 2.0),
             Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
             Fault::Command { .. } => ("pause", 0.0),

@@ -14,6 +14,7 @@ use super::{Phase, Progress, Simulation, Test, with_simulation};
 use crate::harness::aim::Aims;
 use crate::harness::outside::Outside;
 use crate::harness::preemptions::{PreemptionPoints, ROUND_CALLS, begin_round};
+use crate::harness::settings::Settings;
 use crate::harness::verdict::{Stop, WITHIN_LIMITS};
 use crate::servers::host::{Commands, Covered, STAGES};
 use crate::servers::plan::Plan;
@@ -84,7 +85,8 @@ impl Test {
     }
 
     fn plan_of_coverage(&self, seed: u64) -> Plan {
-        let mut plan = Plan::of_seed(&self.cluster, self.workload.as_ref(), &self.settings, seed);
+        let settings = Settings { long_faults: false, ..self.settings.clone() };
+        let mut plan = Plan::of_seed(&self.cluster, self.workload.as_ref(), &settings, seed);
         plan.faults.clear();
         plan.aims = Aims::default();
         plan.calls.truncate(WARM_UP_CALLS + CALLS_MAX);

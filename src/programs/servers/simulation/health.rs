@@ -51,7 +51,7 @@ impl Simulation<'_> {
             // Faults may keep a restarted server from getting ready.
             let calm = match self.phase {
                 Phase::Load => self.run.origin + self.plan.duration,
-                _ => self.now,
+                _ => self.now.max(self.calm),
             };
             let due = self.schedule(calm + server.timeout, Pending::ReadyTimeout { node });
             self.machines[node].ready_timeout = Some(due);
@@ -109,6 +109,12 @@ impl Simulation<'_> {
             }
             return Ok(());
         }
+        let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
+        if self.now < self.calm + timeout {
+            let due = self.schedule(self.calm + timeout, Pending::ReadyTimeout { node });
+            self.machines[node].ready_timeout = Some(due);
+            return Ok(());
+        }
         // After a fault in its first boot, a server may no longer log the text of a fresh start.
         let machine = &mut self.machines[node];
         if self.aimer.has_struck()
@@ -121,7 +127,6 @@ impl Simulation<'_> {
                 return Ok(());
             }
         }
-        let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
         let missing = self.missing_readiness(node).unwrap_or_else(|| "stay up".to_owned());
         let mut description = format!("does not {missing} within {} s", time::in_seconds(timeout));
         let interface = self.machines[node].interface.as_ref();

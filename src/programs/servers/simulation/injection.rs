@@ -59,6 +59,7 @@ impl Simulation<'_> {
         self.faults.push((index, fault.clone()));
         self.record(Event::FaultBegins(fault.clone()));
         match fault {
+            Fault::Reset(links) => self.reset_connections(&links, &|_| true),
             Fault::Crash(node) => self.kill(node),
             Fault::PowerLoss(node) => self.lose_power(node)?,
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),

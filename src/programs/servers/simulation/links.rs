@@ -1,17 +1,16 @@
-//! The network between the machines: latencies, partitions, loss and duplication.
+//! The network between the machines: latencies, and the faults of links.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
-use std::net::IpAddr;
 use std::ops::Range;
 
-use seedbed_supervisor::network::{Packet, Payload, SEGMENT_SIZE, ipv6_of};
+use seedbed_supervisor::network::{Packet, Payload, SEGMENT_SIZE};
 
 use super::{Pending, Simulation, Test};
 use crate::harness::latency::{self, DUPLICATE_DELAY_MAX, FAULTY_ONE_IN};
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};
-use crate::harness::time::{NANOSECONDS, Time};
+use crate::harness::time::{MILLISECOND, NANOSECONDS, Time};
 use crate::servers::faults::Fault;
 use crate::servers::plan::Plan;
 use crate::servers::revision::Revision;
@@ -31,6 +30,10 @@ const BATCH: Time = 300;
 const SEGMENT_GAP: Range<Time> = 100..500;
 /// On average, one in `HELD_BACK_ONE_IN` segments that follow another one at once is held back.
 const HELD_BACK_ONE_IN: u64 = 4;
+
+/// The faults of links, in the order in which they get their chance to hit a packet.
+const PRECEDENCE: [Nemesis; 5] =
+    [Nemesis::Partition, Nemesis::Loss, Nemesis::Reset, Nemesis::Duplication, Nemesis::SlowLink];
 
 /// The state of the link from one node to another.
 struct State {
@@ -81,9 +84,19 @@ impl<'a> Links<'a> {
         let random = || Random::new(self.seed, link.map(|it| it as u64));
         let new = || State { random: random(), last_segment: 0, last_data: None };
         let State { random, last_segment, last_data } = self.states.entry(link).or_insert_with(new);
+        let present = || {
+            let all = faults.iter().map(|(_, fault)| fault);
+            all.filter(|fault| fault.links().is_some_and(|links| links.contains(&link)))
+        };
         let mut arrival =
             sent + latency::draw(self.settings.latency_dist, self.mean_latency, random);
-        if matches!(packet.payload, Payload::Tcp { .. }) {
+        for fault in present() {
+            if let Fault::SlowLink { milliseconds, .. } = fault {
+                arrival += Time::from(*milliseconds) * MILLISECOND;
+            }
+        }
+        let is_tcp = matches!(packet.payload, Payload::Tcp { .. });
+        if is_tcp {
             arrival = arrival.max(*last_segment);
             if let Some(cuts) = self.cuts.as_mut().filter(|_| !packet.data().is_empty()) {
                 let follows_at_once = last_data.is_some_and(|last| arrival <= last + WAKE_DELAY);
@@ -94,17 +107,15 @@ impl<'a> Links<'a> {
             }
             *last_segment = arrival;
         }
-        let has = |kind| {
-            let mut present = faults.iter().map(|(_, fault)| fault).filter(|it| it.kind() == kind);
-            present.any(|fault| fault.links().is_some_and(|links| links.contains(&link)))
-        };
-        let mut hits = |kind: &Nemesis| {
-            has(*kind) && (*kind == Nemesis::Partition || random.one_in(FAULTY_ONE_IN))
-        };
-        let hit =
-            [Nemesis::Partition, Nemesis::Loss, Nemesis::Duplication].into_iter().find(&mut hits);
+        let mut kinds =
+            PRECEDENCE.into_iter().filter(|kind| present().any(|it| it.kind() == *kind));
+        let hit = kinds.find(|kind| match kind {
+            Nemesis::Partition | Nemesis::SlowLink => true,
+            Nemesis::Reset if !is_tcp || packet.data().is_empty() => false,
+            _ => random.one_in(FAULTY_ONE_IN),
+        });
         let arrivals = match hit {
-            None => vec![arrival],
+            None | Some(Nemesis::SlowLink) => vec![arrival],
             Some(Nemesis::Duplication) => {
                 vec![arrival, arrival + random.below(DUPLICATE_DELAY_MAX)]
             }
@@ -142,25 +153,50 @@ impl Simulation<'_> {
         self.run.packets += 1;
         self.run.traffic.add(time, from, &packet);
         (time, &packet).hash(&mut self.digest);
-        let has_address = |own| [IpAddr::V4(own), ipv6_of(own).into()].contains(&packet.to.ip());
-        let Some(to) = self.cluster.nodes.iter().position(|it| has_address(it.address)) else {
-            return;
-        };
+        let Some(to) = self.cluster.node_at(packet.to.ip()) else { return };
         self.contacts.note([from, to], !packet.data().is_empty(), time);
         let rest = self.links.cut(&mut packet);
         self.transmit([from, to], time, (&packet, false));
         rest.inspect(|rest| self.transmit([from, to], time, (rest, true)));
     }
 
+    /// Notes that the latest fault of this `kind` has had an effect.
+    fn note_hit(&mut self, kind: Nemesis) {
+        let mut events = self.run.events.iter().rev();
+        let begin =
+            events.find(|it| matches!(&it.event, Event::FaultBegins(it) if it.kind() == kind));
+        self.run.hits.extend(begin.map(|begin| begin.timestamp.position));
+    }
+
+    /// Resets both ends of the connections over `links`, as a firewall does. `is_hit` selects them
+    /// by the packets that reset them.
+    pub(super) fn reset_connections(
+        &mut self,
+        links: &BTreeSet<Link>,
+        is_hit: &dyn Fn(&Packet) -> bool,
+    ) {
+        for node in 0..self.machines.len() {
+            let Some(interface) = &self.machines[node].interface else { continue };
+            for packet in interface.forged_resets().into_iter().filter(is_hit) {
+                if let Some(peer) = self.cluster.node_at(packet.from.ip())
+                    && (links.contains(&[node, peer]) || links.contains(&[peer, node]))
+                {
+                    self.note_hit(Nemesis::Reset);
+                    self.schedule(self.now, Pending::Arrival { node, packet });
+                }
+            }
+        }
+    }
+
     /// Schedules the arrivals of a packet, which is the rest of a segment if `is_rest`.
     fn transmit(&mut self, link @ [_, node]: Link, time: Time, (packet, is_rest): (&Packet, bool)) {
         let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
-        if hit.is_some() {
-            let mut events = self.run.events.iter().rev();
-            let begin = events.find(
-                |it| matches!(&it.event, Event::FaultBegins(fault) if Some(fault.kind()) == hit),
-            );
-            self.run.hits.extend(begin.map(|begin| begin.timestamp.position));
+        hit.into_iter().for_each(|kind| self.note_hit(kind));
+        if hit == Some(Nemesis::Reset) {
+            let ends = [packet.from, packet.to];
+            self.reset_connections(&[link].into(), &|it| {
+                ends.contains(&it.from) && ends.contains(&it.to)
+            });
         }
         for arrival in arrivals {
             self.schedule(arrival, Pending::Arrival { node, packet: packet.clone() });
