@@ -40,6 +40,13 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.file.step_timeout = Some(time.as_secs_f64()))
     }
 
+    /// Says that each server takes writes, so that the final writes of each client must be served.
+    /// By default one client is enough, since the others may talk to read-only replicas.
+    #[cfg(feature = "history")]
+    pub fn each_takes_writes(self) -> Self {
+        self.with(|it| it.file.each_takes_writes = true)
+    }
+
     /// Makes a run vacuous, and no violation, if no step of a client is ok after the recovery.
     pub fn may_stay_unavailable(self) -> Self {
         self.with(|it| it.file.may_stay_unavailable = true)

@@ -75,6 +75,7 @@ fn everything() -> Cluster {
         .recovery(15 * SECOND)
         .step_timeout(16 * SECOND)
         .may_stay_unavailable()
+        .each_takes_writes()
         .cpu_limit(17 * SECOND)
         .memory_limit(18 << 20)
 }
@@ -171,6 +172,7 @@ fn an_error_names_neither_a_file_nor_a_flag() {
         (crashing().spare("s1"), "`Fault::Crash` hits no node"),
         (plain().partition_kinds([PartitionKind::Ring]), "without `Fault::Partition`"),
         (plain().long_faults(true), "`long_faults` has no effect"),
+        (plain().each_takes_writes(), "`each_takes_writes` has no effect"),
         (plain().spare("s9"), "`spare`: there is no node `s9`"),
         (plain().spare_point("nowhere"), "`spare_point`: `nowhere` names no point"),
         (plain().crash_stop("s1"), "`crash_stop` has no effect"),

@@ -57,6 +57,8 @@ pub struct Cluster {
     pub has_default_recovery: bool,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     pub may_stay_unavailable: bool,
+    /// Whether each client's final writes must be served, and not only those of one.
+    pub each_takes_writes: bool,
     /// The number of servers that may stay down for good, while all clients must still be served.
     pub may_stay_down: usize,
     pub date: Date,
@@ -266,6 +268,7 @@ impl Cluster {
             required_assertions: file.required_assertions.clone(),
             file_system: file.file_system,
             may_stay_unavailable: file.may_stay_unavailable,
+            each_takes_writes: file.each_takes_writes,
             may_stay_down: file.may_stay_down.map_or(0, usize::from),
             date: Date::of(file.date.as_ref())?,
             nodes,

@@ -29,6 +29,9 @@ pub struct File {
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_stay_unavailable: bool,
+    /// Whether each client's final writes must be served, and not only those of one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub each_takes_writes: bool,
     /// The number of servers that may stay down for good, while all clients must still be served.
     pub may_stay_down: Option<u16>,
     /// The date of the nodes' wall clocks when a run begins.

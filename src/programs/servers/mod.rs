@@ -87,6 +87,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_support::output::unwritable;
 
+use crate::harness::front_end::Setting;
 use crate::harness::limits::Limits;
 use crate::harness::settings::Settings;
 use crate::harness::test::{self, Execution};
@@ -120,6 +121,12 @@ impl Test {
     /// settings are invalid, or if a requested fault has no target.
     pub fn new(cluster: Cluster, settings: Settings, limits: Limits) -> Result<Test, String> {
         let workload = Workload::of(&cluster).map_err(|reason| cluster.error(reason))?;
+        if cluster.each_takes_writes && !workload.as_ref().is_some_and(Workload::has_final_writes) {
+            let key = cluster.front_end.name(Setting::EachTakesWrites);
+            return Err(
+                cluster.error(format!("`{key}` has no effect: no client gets a final write"))
+            );
+        }
         faults::validate(&cluster, &settings)?;
         permanent::validate(&cluster, &settings)?;
         Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload, origin: None })

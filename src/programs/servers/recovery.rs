@@ -63,15 +63,19 @@ fn groups_of_own_calls<'a>(run: &'a Run, clients: &[usize]) -> BTreeMap<Group<'a
 
 /// The index of the last of the `calls` of a `group`, if the last ones show that it is no longer
 /// served. That takes a final call after the recovery, or failures for as long as the recovery
-/// lasts. Without a fault, there is nothing to recover from.
+/// lasts. Without a fault, there is nothing to recover from. After a slow restart, the recovery
+/// begins when the servers are `ready`.
 fn last_own_failure(
     cluster: &Cluster,
     run: &Run,
+    ready: Time,
     (group, calls): (&Group<'_>, &Vec<usize>),
 ) -> Option<usize> {
     let own = || calls.iter().map(|index| (*index, &run.calls[*index]));
     let served = own().rfind(|(_, call)| call.outcome() == Outcome::Ok).map(|(index, _)| index);
     let (calm, allowed) = run.end_of_faults().map_or((0, 0), |end| (end, cluster.recovery));
+    // A quick restart is part of the recovery.
+    let calm = if ready > calm + allowed / 2 { ready } else { calm };
     // After a fault, a client without timeouts may wait on a connection that is gone.
     let counts = |call: &Call| call.end.is_some() || calm == 0;
     let mut failures = own().filter(|(index, call)| Some(*index) > served && counts(call));
@@ -104,16 +108,25 @@ fn may_be_refused(run: &Run, call: &Call) -> bool {
 }
 
 /// The clients that are not served at the end of a run. `is_excused` says whether a client's server
-/// is down for good.
-pub fn outages(cluster: &Cluster, run: &Run, is_excused: &dyn Fn(usize) -> bool) -> Vec<Outage> {
+/// is down for good, and `ready` when the last restart has ended.
+pub fn outages(
+    cluster: &Cluster,
+    run: &Run,
+    ready: Time,
+    is_excused: &dyn Fn(usize) -> bool,
+) -> Vec<Outage> {
     let has_history = |it: &usize| matches!(cluster.nodes[*it].role, Role::ClientWithHistory);
     let of_own = cluster.clients().filter(|client| has_history(client) && !is_excused(*client));
     let groups = groups_of_own_calls(run, &Vec::from_iter(of_own));
-    let of_own = groups.iter().filter_map(|group| last_own_failure(cluster, run, group));
+    let of_own = groups.iter().filter_map(|group| last_own_failure(cluster, run, ready, group));
     let outage = |index: usize| {
         let last = &run.calls[index];
         let is_like = |call: &Call| call.function() == last.function() || has_history(&call.client);
-        let mut earlier = run.calls.iter().filter(|call| call.client == last.client);
+        // A client gets to these final calls only after others have shown that it can be served.
+        let is_follow_up = !has_history(&last.client)
+            && (matches!(last.function(), "cas" | "dequeue")
+                || last.writes() && cluster.each_takes_writes);
+        let mut earlier = run.calls.iter().filter(|it| is_follow_up || it.client == last.client);
         Outage { call: index, was_served: earlier.any(|it| it.has_succeeded() && is_like(it)) }
     };
     run.unserved.iter().copied().chain(of_own).map(outage).collect()
@@ -139,7 +152,8 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     };
     let closing = &run.calls[run.closing_calls(cluster)..];
     let mut latest = closing.iter().rev().filter(is_own_success);
-    let is_stale = !last.writes() && latest.next().is_some_and(|call| !call.writes());
+    let is_stale =
+        !last.writes() && operation != "cas" && latest.next().is_some_and(|call| !call.writes());
     let setting = cluster.front_end.name(Setting::MayStayUnavailable);
     let mut advice = match cluster.may_stay_down {
         0 => format!(" If it need not recover, set `{setting}`."),

@@ -19,7 +19,8 @@ pub enum Revision {
     Writeback,
     /// Each preemption counts its own passes, and a time slice can end in a busy loop.
     TimeSlices,
-    /// A long fault prolongs the default recovery.
+    /// A long fault prolongs the default recovery. The final calls include a `cas` and a `dequeue`,
+    /// and a death by SIGHUP is no clean stop.
     LongFaults,
 }
 

@@ -164,6 +164,10 @@ pub struct Run {
     pub hits: BTreeSet<u64>,
     /// The first client with its own history that had not exited when the run ended.
     pub unfinished: Option<usize>,
+    /// A client with its own history whose last calls fail, but perhaps only because a server has
+    /// been slow to restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub impatient: Option<usize>,
     /// For each client that has given up its final calls, the index of its last call. A client is
     /// left out if its server is down for good.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -258,6 +262,11 @@ impl Call {
         self.end.as_ref().filter(|_| self.has_succeeded()).map(|end| &end.response["value"])
     }
 
+    /// Whether the call is a `dequeue` that has returned a value.
+    pub fn has_dequeued(&self) -> bool {
+        self.function() == "dequeue" && self.result().is_some_and(|value| !value.is_null())
+    }
+
     pub fn is_read(&self) -> bool {
         matches!(self.function(), "read" | "get")
     }
@@ -349,10 +358,14 @@ impl Run {
         })
     }
 
-    /// Whether a write of `client` has succeeded, but none of its last ten.
+    /// Whether the last writes of `client` fail: ten after one that has succeeded, or else three,
+    /// among which is a final one.
     pub fn has_stopped_writing(&self, client: usize) -> bool {
-        let writes = self.calls.iter().filter(|call| call.client == client && call.writes());
-        writes.rev().position(Call::has_succeeded).is_some_and(|failures| failures >= 10)
+        let is_own = |call: &&Call| call.client == client && call.writes();
+        let writes = || self.calls.iter().rev().filter(is_own);
+        let failures = writes().take_while(|call| !call.has_succeeded()).count();
+        failures >= 10 && failures < writes().count()
+            || failures >= 3 && writes().next().is_some_and(Call::is_final)
     }
 
     /// When the fault ends that begins with the event at `index`; `None` if it never ends, or if
@@ -431,6 +444,7 @@ impl Run {
                     .chain(self.refused.keys())
                     .copied(),
             )
+            .chain(self.impatient)
             .chain(self.unfinished);
         named.all(|node| node < cluster.nodes.len())
             && self.events.iter().all(has_valid_fault)

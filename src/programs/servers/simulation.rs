@@ -196,6 +196,8 @@ struct Simulation<'a> {
     recovery: Time,
     /// The time from which the recovery and the timeouts of readiness count at the earliest.
     calm: Time,
+    /// When the last server that a fault has restarted has got ready.
+    end_of_restarts: Time,
     final_calls: FinalCalls,
     phase: Phase,
     now: Time,
@@ -323,6 +325,7 @@ impl<'a> Simulation<'a> {
             logged_leader: None,
             recovery: test.cluster.recovery,
             calm: 0,
+            end_of_restarts: 0,
             final_calls: FinalCalls::default(),
             phase: Phase::Startup,
             now: 0,
@@ -498,10 +501,14 @@ impl<'a> Simulation<'a> {
             && !self.cluster.may_stay_unavailable
             && !self.plan.is_cut
             && self.killed_nodes().len() <= self.cluster.may_stay_down;
-        let outages = match is_checked {
-            true => recovery::outages(self.cluster, &self.run, &|client| self.is_excused(client)),
-            false => Vec::new(),
-        };
+        let is_excused = |client| self.is_excused(client);
+        let [outages, with_slow_restarts] =
+            [self.end_of_restarts, 0].map(|ready| match is_checked {
+                true => recovery::outages(self.cluster, &self.run, ready, &is_excused),
+                false => Vec::new(),
+            });
+        let early = with_slow_restarts.first().filter(|_| outages.is_empty());
+        self.run.impatient = early.map(|outage| self.run.calls[outage.call].client);
         let owed = self.undos.owed(!outages.is_empty()).filter(|_| !self.plan.is_cut);
         let machines = Vec::from_iter(owed.map(|undo| self.cluster.tasks.all[undo.0].node));
         self.run.not_undone = machines.first().copied();

@@ -77,6 +77,11 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
         let reason = format!("{} does not exit in time", test.cluster.name_of(client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
+    if let Some(client) = run.impatient {
+        let name = test.cluster.name_of(client);
+        let reason = format!("{name} gives up before a slow restart and the `recovery` are over");
+        return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
+    }
     if let Some(machine) = run.not_undone {
         let reason = format!(
             "the `undo` of `{}` does not exit with 0 in time",
@@ -84,16 +89,17 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
         );
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
-    let is_read =
-        |call: &Call| call.is_final() && !matches!(call.function(), "enqueue" | "release");
+    let reads_at_once = test.workload.as_ref().is_some_and(|it| it.final_read().is_some());
+    let is_read = |call: &Call| match call.function() {
+        "enqueue" | "release" => false,
+        "dequeue" if reads_at_once => false,
+        _ => call.is_final(),
+    };
     let has_final_read = run.calls.iter().any(|call| is_read(call) && call.has_succeeded());
     let kind = Skip::NoFinalReadSucceeds;
     // A shrunk run may end before its final calls, which only some objects need for a verdict.
     let is_due = match test.cluster.object {
-        Some(_) => {
-            test.workload.as_ref().is_some_and(|workload| workload.final_read().is_some())
-                || run.events.iter().any(|timed| timed.event == Event::FinalPhase)
-        }
+        Some(_) => reads_at_once || run.events.iter().any(|timed| timed.event == Event::FinalPhase),
         // Clients that take steps may all have exited before, if there is nothing to recover from.
         None => {
             let has =

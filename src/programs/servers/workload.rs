@@ -69,6 +69,16 @@ pub enum FinalCall {
     ReadBack {
         key: Value,
     },
+    /// The client that has read its write back replaces the value of this key with a `cas`.
+    Cas {
+        key: Value,
+    },
+    /// The client reads this key, to learn the value that its next `Cas` must expect.
+    Reread {
+        key: Value,
+    },
+    /// The client dequeues one value.
+    Dequeue,
     /// The client dequeues until the queue is empty.
     DequeueAll,
     Acquire,
@@ -108,6 +118,8 @@ pub struct Workload {
     all: &'static [&'static str],
     /// The operations that the cluster file's `operations` selects; by default all.
     chosen: Vec<&'static str>,
+    /// The clients that make the final writes. If they take turns, each must be served.
+    writers: Callers,
 }
 
 impl Workload {
@@ -115,8 +127,14 @@ impl Workload {
     /// the object has no workload, or `operations` does not fit it.
     pub fn of(cluster: &Cluster) -> Result<Option<Workload>, String> {
         let Cluster { object, operations, .. } = cluster;
+        let writers = if cluster.each_takes_writes { Callers::InTurn } else { Callers::All };
         let Some(object) = object else {
-            return Ok(Some(Workload { kind: Kind::Steps, all: &["step"], chosen: vec!["step"] }));
+            return Ok(Some(Workload {
+                kind: Kind::Steps,
+                all: &["step"],
+                chosen: vec!["step"],
+                writers,
+            }));
         };
         let own_history = cluster.front_end.name(Setting::OwnHistory);
         if cluster.driven_clients().next().is_none() {
@@ -143,6 +161,7 @@ impl Workload {
             None => Ok(Some(Workload {
                 kind,
                 all,
+                writers,
                 chosen: all.iter().copied().filter(is_chosen).collect(),
             })),
         }
@@ -156,6 +175,11 @@ impl Workload {
     /// Whether each client alternates between `acquire` and `release`.
     pub fn is_lock(&self) -> bool {
         self.kind == Kind::Lock
+    }
+
+    /// Whether the final calls end with writes.
+    pub fn has_final_writes(&self) -> bool {
+        !matches!(self.kind, Kind::Queue | Kind::Lock | Kind::UniqueIds | Kind::Steps)
     }
 
     /// Whether a read shows each earlier write, and not only the last one.
@@ -183,7 +207,10 @@ impl Workload {
     pub fn final_rounds(&self, made: &[&Value], settings: &Settings) -> Vec<Round> {
         let each = |calls| Round { callers: Callers::All, calls };
         let whole = self.final_read().map(FinalCall::Request);
-        let write = |key: &Value| each(vec![FinalCall::Write { key: key.clone() }]);
+        let write = |key: &Value| Round {
+            callers: self.writers,
+            calls: vec![FinalCall::Write { key: key.clone() }],
+        };
         match self.kind {
             Kind::Strings | Kind::Registers => {
                 let keys = made.iter().filter(|it| it["f"] != "read").map(|it| &it["key"]);
@@ -214,7 +241,8 @@ impl Workload {
                 vec![each(vec![FinalCall::Request(json!({ "f": "step", "final": true }))])]
             }
             Kind::Queue => {
-                let calls = vec![whole.unwrap_or(FinalCall::DequeueAll)];
+                let calls =
+                    whole.map_or(vec![FinalCall::DequeueAll], |it| vec![FinalCall::Dequeue, it]);
                 vec![each(vec![FinalCall::Enqueue]), Round { callers: Callers::One, calls }]
             }
             Kind::Lock => {
@@ -238,6 +266,12 @@ impl Workload {
         };
         request["final"] = true.into();
         request
+    }
+
+    /// The final request that replaces the `expected` value of `key`.
+    pub fn final_cas(&self, key: &Value, expected: Option<&Value>, value: u64) -> Value {
+        let new = self.final_write(key, value)["value"].take();
+        json!({ "f": "cas", "key": key, "value": [expected.unwrap_or(&new), new], "final": true })
     }
 
     /// The final request that reads `key`, or the whole of a set or a counter.

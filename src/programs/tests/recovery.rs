@@ -5,11 +5,14 @@ use serde_json::{Value, json};
 
 use crate::clusters::{OBJECTS, report, store, with_file, with_script};
 use crate::common::Folder;
+use crate::tasks::store_after;
 
 pub fn all() -> Vec<Trial> {
     trials![
         a_server_that_falls_silent_is_a_violation_for_each_object,
         a_server_that_only_serves_reads_is_a_violation,
+        a_server_that_refuses_only_cas_or_dequeue_is_a_violation,
+        a_slow_restart_is_no_violation_of_an_own_history,
         the_final_write_is_read_back,
         the_element_of_another_client_does_not_replace_a_final_add,
         a_number_may_be_read_back_as_text,
@@ -58,10 +61,46 @@ fn a_server_that_only_serves_reads_is_a_violation() {
         let folder = with_file(&store_with(object, "full"));
         folder.expect("test c.toml --seeds 0 --repeat 1 --max-steps 0", 1, SERVES_CALLS);
     }
-    // One client that can write is enough.
+    // One client that can write is enough, unless the file asks for more.
     let replica =
         "[[client]]\nnames = ['c0']\ncommand = './self cluster-node reader s1'\n[[client]]";
-    report(&with_file(&store("kv").replace("[[client]]", replica)), "--seeds 0..2", 0);
+    let (text, test) =
+        (store("kv").replace("[[client]]", replica), "test c.toml --max-steps 0 --seeds 0..2");
+    with_file(&text).expect(test, 0, "the last writes of c0 all fail in 2 runs");
+    with_file(&format!("each-takes-writes = true{text}")).expect(test, 1, SERVES_CALLS);
+    for object in ["kv", "set", "counter", "list-append"] {
+        let folder = with_file(&format!("each-takes-writes = true{}", store(object)));
+        assert!(!folder.expect(test, 0, "no violation").contains("last writes"));
+    }
+}
+
+fn a_server_that_refuses_only_cas_or_dequeue_is_a_violation() {
+    for (object, operation) in [
+        ("kv", "cas"),
+        ("cas-register", "cas"),
+        ("queue", "dequeue"),
+        ("unordered-queue", "dequeue"),
+    ] {
+        let test = "test c.toml --seeds 0 --repeat 1 --max-steps 0";
+        let printed = with_file(&store_with(object, "refuses")).expect(test, 1, SERVES_CALLS);
+        assert!(object == "queue" || printed.contains(&format!("`{operation}`")), "{printed}");
+    }
+}
+
+/// The client makes its final reads while the server is still starting, or also after that.
+fn a_slow_restart_is_no_violation_of_an_own_history() {
+    let ok = json!({ "type": "ok", "value": "1" });
+    let write = (json!({ "f": "write", "value": "1" }), ok);
+    let read = (json!({ "f": "read", "final": true }), json!({ "type": "fail" }));
+    for (reads, status, text) in [(5, 3, "gives up before a slow restart"), (11, 1, SERVES_CALLS)] {
+        let calls = [vec![write.clone()], vec![read.clone(); reads]].concat();
+        let folder = with_history("kv", "none", "", &calls);
+        let [slow, own] = [store_after("test -e log && sleep 7", ""), folder.read("c.toml")];
+        let [slow, own] = [&slow, &own].map(|text| text.split_once("[[client]]").unwrap());
+        folder.write("c.toml", &[slow.0, own.1].join("[[client]]"));
+        let test = "test c.toml --seeds 0 --max-steps 0 --nemesis crash --set spared-points=all";
+        folder.expect(test, status, text);
+    }
 }
 
 fn the_final_write_is_read_back() {

@@ -141,6 +141,7 @@ fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
 ///
 /// - `hangs`: it answers 12 calls, and no more.
 /// - `read-only`: after 12 calls, it answers only reads.
+/// - `refuses`: after 30 calls, it answers no `cas` and no `dequeue`.
 /// - `drops-last`: it acknowledges a final write, and ignores it.
 /// - `full`: it does not answer a final write of a new key.
 /// - `starts-late`: after a restart, it answers nothing for a minute.
@@ -186,6 +187,8 @@ fn store(object: &str, syncs: bool, bug: &str) {
         if call["f"] == "hang" {
             return Some(Value::Null);
         } else if !has_init || is_stuck || is_late && start.elapsed().as_secs() < 60 {
+            return None;
+        } else if bug == "refuses" && calls > 30 && (call["f"] == "cas" || call["f"] == "dequeue") {
             return None;
         } else if bug == "drops-last" && call["final"] == true && !reads {
             return Some(call["value"].clone());

@@ -17,6 +17,7 @@ pub fn all() -> Vec<Trial> {
         the_recovery_follows_a_late_undo,
         a_removed_member_may_stop_until_it_is_added,
         a_fault_may_be_a_clean_stop,
+        a_server_may_not_die_of_sighup,
     ]
 }
 
@@ -180,4 +181,13 @@ fn a_fault_may_be_a_clean_stop() {
     with_handler("rm log; exit 0").expect("test c.toml --seeds 0..5", 1, "linearizable");
     with_handler("sleep 99").expect("test c.toml --seeds 0", 0, "s1 has not exited after a signal");
     with_handler("exit 7").expect("test c.toml --seeds 0 --max-steps 0", 1, "exits with status 7");
+}
+
+fn a_server_may_not_die_of_sighup() {
+    for (script, status, text) in
+        [(":", 1, "nodes keep running"), ("trap \"\" HUP", 0, "no violation")]
+    {
+        let file = store_after(script, "") + "[[fault]]\nname = 'reload'\nsignal = 'SIGHUP'";
+        with_file(&file).expect("test c.toml --seeds 0 --max-steps 0", status, text);
+    }
 }

@@ -102,7 +102,7 @@ impl Simulation<'_> {
     /// The value of `key` according to the latest successful call on it, if that is among the last
     /// `RECENT_CALLS` calls. A `cas` expects this value and not the planned one, because a planned
     /// write may fail.
-    fn latest_value(&self, key: &Value) -> Option<&Value> {
+    pub(super) fn latest_value(&self, key: &Value) -> Option<&Value> {
         let mut recent = self.run.calls.iter().rev().take(RECENT_CALLS);
         let call = recent.find(|it| it.request["key"] == *key && it.has_succeeded())?;
         let value = match call.function() {

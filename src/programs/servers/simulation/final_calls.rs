@@ -38,6 +38,31 @@ struct Turn {
     is_extended: bool,
 }
 
+impl Turn {
+    /// The call that must precede the next attempt at the current one, which is not served.
+    fn preparation(&self, outcome: Outcome, may_be_empty: bool) -> Option<FinalCall> {
+        let is_unknown = outcome == Outcome::Unknown;
+        match self.calls.front()? {
+            // A client may hold the lock after an `acquire` whose outcome is unknown.
+            FinalCall::Acquire if is_unknown => Some(FinalCall::Release),
+            // That dequeue may have taken the value which marks the end of the queue.
+            FinalCall::DequeueAll if is_unknown && !may_be_empty => Some(FinalCall::Enqueue),
+            FinalCall::Dequeue => Some(FinalCall::Enqueue),
+            FinalCall::Cas { key } => Some(FinalCall::Reread { key: key.clone() }),
+            _ => None,
+        }
+    }
+
+    /// The operation that the client tries in vain, if other calls succeed between its attempts.
+    fn refused_operation(&self) -> Option<&'static str> {
+        match (self.calls.front()?, self.calls.get(1)) {
+            (FinalCall::Cas { .. } | FinalCall::Reread { .. }, _) => Some("cas"),
+            (FinalCall::Dequeue, _) | (_, Some(FinalCall::Dequeue)) => Some("dequeue"),
+            _ => None,
+        }
+    }
+}
+
 /// A round that is yet to begin.
 struct Round {
     /// The clients that may take part.
@@ -215,11 +240,32 @@ impl Simulation<'_> {
         })
     }
 
+    /// Whether `client` leaves out this final `call`. A final `cas` or `dequeue` would hide that
+    /// none of the load has succeeded, and another consumer might take the value.
+    fn is_needless(&self, client: usize, call: &FinalCall) -> bool {
+        let mut of_load = self.run.calls.iter().filter(|call| !call.is_final());
+        let is_older = self.test.revision < Revision::LongFaults;
+        match call {
+            FinalCall::Release => !self.clients[&client].may_hold_lock,
+            FinalCall::Cas { .. } => {
+                is_older
+                    || !of_load.any(|it| {
+                        it.function() == "cas" && it.has_succeeded() && self.is_driven(it.client)
+                    })
+            }
+            FinalCall::Dequeue => {
+                is_older || self.is_any_history_recorded() || !of_load.any(Call::has_dequeued)
+            }
+            _ => false,
+        }
+    }
+
     /// Lets `client` make its current final call, or ends its turn if none is left.
     pub(super) fn make_final_call(&mut self, client: usize) {
-        let may_hold_lock = self.client(client).may_hold_lock;
+        let next = self.final_calls.turns.get(&client).and_then(|turn| turn.calls.front());
+        let is_needless = next.is_some_and(|call| self.is_needless(client, call));
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return };
-        turn.calls.pop_front_if(|call| matches!(call, FinalCall::Release) && !may_hold_lock);
+        turn.calls.pop_front_if(|_| is_needless);
         let name = self.cluster.name_of(client);
         let workload = self.test.workload.as_ref().expect("only a workload has rounds");
         let fresh = || {
@@ -227,12 +273,19 @@ impl Simulation<'_> {
             let used = self.run.calls.iter().filter_map(|it| it.request["value"].as_u64());
             used.max().unwrap_or(0).saturating_add(1 + self.run.calls.len() as u64)
         };
-        let request = match turn.calls.front() {
+        let request = match self.final_calls.turns[&client].calls.front() {
             Some(FinalCall::Request(request)) => request.clone(),
             Some(FinalCall::Enqueue) => json!({ "f": "enqueue", "value": fresh(), "final": true }),
             Some(FinalCall::Write { key }) => workload.final_write(key, fresh()),
-            Some(FinalCall::ReadBack { key }) => workload.final_read_of(key),
-            Some(FinalCall::DequeueAll) => json!({ "f": "dequeue", "final": true }),
+            Some(FinalCall::ReadBack { key } | FinalCall::Reread { key }) => {
+                workload.final_read_of(key)
+            }
+            Some(FinalCall::Cas { key }) => {
+                workload.final_cas(key, self.latest_value(key), fresh())
+            }
+            Some(FinalCall::Dequeue | FinalCall::DequeueAll) => {
+                json!({ "f": "dequeue", "final": true })
+            }
             Some(FinalCall::Acquire) => json!({ "f": "acquire", "value": name, "final": true }),
             Some(FinalCall::Release) => json!({ "f": "release", "value": name, "final": true }),
             None => {
@@ -261,7 +314,6 @@ impl Simulation<'_> {
         let enqueues = || earlier.clone().filter(|it| it.function() == "enqueue").count();
         let may_be_empty = outcome != Outcome::Ok && self.has_dequeued_all();
         let current = self.final_calls.turns.get(&client).and_then(|turn| turn.calls.front());
-        let is_draining = matches!(current, Some(FinalCall::DequeueAll));
         let is_stale =
             matches!(current, Some(FinalCall::ReadBack { .. })) && !self.shows_final_write(call);
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return self.now };
@@ -277,21 +329,21 @@ impl Simulation<'_> {
                 turn.dequeued += usize::from(outcome == Outcome::Ok);
                 (outcome == Outcome::Ok, !has_value || turn.dequeued > enqueues())
             }
+            Some(FinalCall::Dequeue) => (call.has_dequeued(), true),
             _ => (call.has_succeeded() && !is_stale, true),
         };
         turn.failures = if is_served { 0 } else { turn.failures + 1 };
         let mut time = self.now + RETRY_DELAY;
-        // A client may hold the lock after an `acquire` whose outcome is unknown.
-        if outcome == Outcome::Unknown && matches!(turn.calls.front(), Some(FinalCall::Acquire)) {
-            turn.calls.push_front(FinalCall::Release);
+        if let Some(call) = turn.preparation(outcome, may_be_empty).filter(|_| !is_served) {
+            turn.calls.push_front(call);
             turn.failures = 0;
-        } else if outcome == Outcome::Unknown && is_draining && !may_be_empty {
-            // That dequeue may have taken the value which marks the end of the queue.
-            turn.calls.push_front(FinalCall::Enqueue);
         } else if is_served {
             let served = turn.calls.pop_front_if(|_| is_last);
             time = self.now;
-            if !matches!(served, Some(FinalCall::Release | FinalCall::Enqueue)) {
+            if !matches!(
+                served,
+                Some(FinalCall::Release | FinalCall::Enqueue | FinalCall::Reread { .. })
+            ) {
                 self.queue.cancel(Some(turn.timeout));
                 turn.timeout = self.queue.schedule(
                     self.now + self.cluster.step_timeout,
@@ -299,11 +351,10 @@ impl Simulation<'_> {
                 );
             }
             if let Some(FinalCall::Write { key }) = served {
-                for (caller, turn) in &mut self.final_calls.turns {
-                    let read =
-                        (*caller == client).then(|| FinalCall::ReadBack { key: key.clone() });
-                    turn.calls = read.into_iter().collect();
-                }
+                turn.calls =
+                    [FinalCall::ReadBack { key: key.clone() }, FinalCall::Cas { key }].into();
+                let others = self.final_calls.turns.iter_mut().filter(|it| *it.0 != client);
+                others.for_each(|(_, turn)| turn.calls.clear());
             }
         }
         self.schedule(time, Pending::FinalCallRetry { client });
@@ -325,14 +376,18 @@ impl Simulation<'_> {
                 return Ok(());
             }
         }
-        if self.final_calls.turns.remove(&client).is_some_and(|turn| turn.calls.is_empty()) {
+        let turn = self.final_calls.turns.remove(&client);
+        let refused = turn.as_ref().and_then(Turn::refused_operation);
+        if turn.is_some_and(|turn| turn.calls.is_empty()) {
             // Another client's write has ended the round.
             self.begin_rounds();
             return Ok(());
         }
         self.final_calls.given_up.insert(client);
         self.client(client).backlog.clear();
-        self.run.unserved.extend(self.run.calls.iter().rposition(|call| call.client == client));
+        let is_last =
+            |call: &Call| call.client == client && refused.is_none_or(|it| it == call.function());
+        self.run.unserved.extend(self.run.calls.iter().rposition(is_last));
         // A late answer to an open read might show the final write.
         self.kill(client);
         self.begin_rounds();

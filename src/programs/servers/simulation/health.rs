@@ -24,10 +24,15 @@ const SUPERVISOR_LIMIT: &str = "That may be a limit of the supervisor";
 /// The time after which a server with `on-exit = "restart"` is started again.
 const RESTART_DELAY: Time = SECOND;
 
-/// Whether a server has exited as one does that is asked to stop: with 0, or by SIGHUP, SIGINT,
-/// SIGKILL or SIGTERM. A shell and the JVM then exit with 128 plus the number of the signal.
-fn is_clean(exit: &Failure) -> bool {
-    matches!(exit, Failure::Exited(0 | 129 | 130 | 137 | 143) | Failure::Killed(1 | 2 | 9 | 15))
+/// Whether a server has exited as one does that is asked to stop: with 0, or by SIGINT, SIGKILL or
+/// SIGTERM. A shell and the JVM then exit with 128 plus the number of the signal.
+fn is_clean(exit: &Failure, revision: Revision) -> bool {
+    match exit {
+        Failure::Exited(0 | 130 | 137 | 143) | Failure::Killed(2 | 9 | 15) => true,
+        // SIGHUP asks a server to reload.
+        Failure::Exited(129) | Failure::Killed(1) => revision < Revision::LongFaults,
+        _ => false,
+    }
 }
 
 /// The sentence that follows the `failure` of a server in its first start.
@@ -78,6 +83,12 @@ impl Simulation<'_> {
             let timeout = self.machines[node].ready_timeout.take();
             self.queue.cancel(timeout);
             self.end_boot(node);
+            // A server that exits again and again gains no time by that.
+            if self.test.revision >= Revision::LongFaults
+                && self.run.end_of_faults() >= Some(self.machines[node].started)
+            {
+                self.end_of_restarts = self.now;
+            }
             let is_first_time = !std::mem::replace(&mut self.machines[node].has_been_ready, true);
             if self.phase == Phase::Startup && is_first_time {
                 self.start_next_servers()?;
@@ -154,7 +165,8 @@ impl Simulation<'_> {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_own = !failure.is_supervisor_limit();
         let may_stop = self.machines[node].may_stop_until >= Some(self.now);
-        let is_requested = is_clean(failure) && (may_stop || self.awaits_undo(node));
+        let is_requested =
+            is_clean(failure, self.test.revision) && (may_stop || self.awaits_undo(node));
         // A signal may reach a server that has been paused since its start.
         if self.machines[node].stdout == Stdout::Libtest && is_own && !is_requested {
             return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));
