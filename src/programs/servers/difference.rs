@@ -1,7 +1,5 @@
 //! Where two runs of one plan begin to differ.
 
-use std::net::SocketAddr;
-
 use seedbed_supervisor::network::{Payload, Segment};
 
 use super::cluster::Cluster;
@@ -37,14 +35,12 @@ fn compare<T: PartialEq>(
     })
 }
 
-/// The address of a packet's destination, with the name of its node if it has one.
-fn destination(cluster: &Cluster, address: SocketAddr) -> String {
-    let node = cluster.node_at(address.ip());
-    node.map_or(address.to_string(), |node| format!("{}:{}", cluster.name_of(node), address.port()))
-}
-
 /// A packet in words, with its bytes around the first one in which `other` differs from it.
-fn packet(cluster: &Cluster, Sent { time, node, packet }: &Sent, other: Option<&Sent>) -> String {
+fn packet(
+    cluster: &Cluster,
+    Sent { time, link, packet, .. }: &Sent,
+    other: Option<&Sent>,
+) -> String {
     let (bytes, others) = (packet.data(), other.map_or(&[][..], |other| other.packet.data()));
     let same = bytes.iter().zip(others).take_while(|(one, other)| one == other).count();
     let start = if bytes == others { 0 } else { same.saturating_sub(BYTES_BEFORE) };
@@ -58,8 +54,9 @@ fn packet(cluster: &Cluster, Sent { time, node, packet }: &Sent, other: Option<&
         Payload::Tcp { segment: Segment::Data { fin: true, .. }, .. } => "a FIN".to_owned(),
         _ => "a packet without data".to_owned(),
     };
-    let (from, to) = (cluster.name_of(*node), destination(cluster, packet.to));
-    format!("at {:.6} s, {from}:{} sends {to} {what}", in_seconds(*time), packet.from.port())
+    let ([from, to], ports) =
+        (link.map(|it| cluster.name_of(it)), [packet.from, packet.to].map(|it| it.port()));
+    format!("at {:.6} s, {from}:{} sends {to}:{} {what}", in_seconds(*time), ports[0], ports[1])
 }
 
 /// The lines that show the first difference of two runs, if they differ.

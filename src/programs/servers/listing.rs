@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::Trace;
 use super::cluster::Cluster;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
+use super::traffic::{Capture, WireEvent};
 use crate::harness::aim;
 use crate::harness::front_end::FrontEnd;
 use crate::harness::show::Selection;
@@ -24,6 +25,8 @@ use crate::harness::verdict::Outcome;
 const CALLS_MAX: usize = 40;
 /// The number of last preemptions that a listing has without `--full`.
 const PREEMPTIONS_MAX: usize = 8;
+/// The number of events of the traffic that a listing has without `--full`.
+const TRAFFIC_MAX: usize = 30;
 /// The number of last lines of the failed node's log that a listing has.
 const LOG_TAIL: usize = 15;
 /// The most characters of a value that a listing shows.
@@ -159,6 +162,31 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
     run.events.iter().filter_map(item).collect()
 }
 
+/// The items for the traffic of the selected nodes. Without `--full`, these are the last events up
+/// to the violation, and only those of clients if there are too many.
+fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<Item> {
+    let Capture { mut events, is_partial } = trace.run.traffic.capture();
+    events.retain(|event| selection.node.is_none_or(|node| event.link.contains(&node)));
+    let ends = trace.core().iter().map(|call| trace.run.calls[*call].end.as_ref());
+    let end = ends.map(|end| end.map_or(Time::MAX, |end| end.timestamp.time)).max();
+    events.retain(|event| selection.full || end.is_none_or(|end| event.time <= end));
+    let (first, count) = (events.first().map(|event| (event.time, event.after)), events.len());
+    if !selection.full && count > TRAFFIC_MAX {
+        events.retain(|event| event.link.iter().any(|node| cluster.clients().contains(node)));
+        events.drain(..events.len().saturating_sub(TRAFFIC_MAX));
+    }
+    let note = match count - events.len() {
+        _ if is_partial => Some("... only a part of the traffic is recorded".to_owned()),
+        0 => None,
+        omitted => Some(format!("... {} of the traffic not listed", counted(omitted, "event"))),
+    };
+    let item = |event: &WireEvent| {
+        (event.time, event.after, format!("  {}", excerpt(&event.description(cluster), 300)))
+    };
+    let (time, after) = first.unwrap_or_default();
+    note.map(|note| (time, after, note)).into_iter().chain(events.iter().map(item)).collect()
+}
+
 /// The item for the threads of `node`, if `run` ends in a hang. The hanging node comes last.
 fn threads(cluster: &Cluster, run: &Run, node: usize, is_full: bool) -> Option<Item> {
     let lines = run.stacks.threads_of(node, is_full);
@@ -223,6 +251,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
         let position = line.after.or(restarts.get(&(line.node, line.time)).copied()).unwrap_or(0);
         lines.push((line.time, position, text));
     }
+    lines.extend(traffic(cluster, trace, selection));
     let selected = (0..cluster.nodes.len()).filter(|node| is_selected(*node));
     lines.extend(selected.filter_map(|node| threads(cluster, run, node, full)));
     let mut lines = in_order(lines);

@@ -1,4 +1,4 @@
-//! The page of a trace: timelines of its calls and faults, and each node's log.
+//! The page of a trace: timelines of its calls, faults and traffic, and each node's log.
 
 mod timeline;
 
@@ -10,8 +10,10 @@ use seedbed_support::sorting::CompactSort;
 
 use super::Trace;
 use super::cluster::Cluster;
+use super::faults::Fault;
 use super::listing;
-use super::run::{LogLine, TimedEvent};
+use super::run::{Event, LogLine, TimedEvent};
+use super::traffic::WireEvent;
 use crate::harness::show::Selection;
 use crate::harness::time::{self, MILLISECOND, SECOND, Time};
 
@@ -22,6 +24,9 @@ const ASSETS: Assets<'static> = Assets { styles: &[include_str!("page/page.css")
 const LINES_DURING: usize = 400;
 /// The most folded lines of each log that a page has before the violation, and again after it.
 const LINES_AROUND: usize = 200;
+
+/// The most faults before the violation with which the first timeline begins.
+const LAST_FAULTS: usize = 3;
 
 /// The period in which the violation happens. If it cites no call, that is the run's last second.
 fn period_of_violation(trace: &Trace) -> Range<Time> {
@@ -34,6 +39,37 @@ fn period_of_violation(trace: &Trace) -> Range<Time> {
 /// The timeline of the whole run.
 pub fn svg(cluster: &Cluster, trace: &Trace) -> String {
     timeline::svg(cluster, trace, 0..trace.run.end + MILLISECOND)
+}
+
+/// The timelines of a page. That of a violation opens with the period from its last faults on.
+fn timelines(cluster: &Cluster, trace: &Trace, violation: &Range<Time>) -> String {
+    let figure = |heading: &str, svg: String| format!("<h2>{heading}</h2><figure>{svg}</figure>");
+    let around = |period: &Range<Time>| {
+        let margin = (period.end - period.start).max(10 * MILLISECOND) / 8;
+        timeline::svg(cluster, trace, period.start.saturating_sub(margin)..period.end + margin)
+    };
+    let is_earlier_fault = |timed: &&TimedEvent| {
+        matches!(&timed.event, Event::FaultBegins(it) if !matches!(it, Fault::ClockSkew { .. }))
+            && timed.timestamp.time <= violation.end
+    };
+    let fault = trace.run.events.iter().rev().filter(is_earlier_fault).take(LAST_FAULTS).last();
+    let (mut html, mut shown) = (String::new(), trace.run.end);
+    if let Some(fault) = fault.filter(|_| trace.property().is_some()) {
+        let period = fault.timestamp.time.min(violation.start)..violation.end;
+        html += &figure("From the fault to the violation", around(&period));
+        shown = period.end - period.start;
+    }
+    if trace.property().is_some() && 2 * (violation.end - violation.start) < shown {
+        html += &figure("Around the violation", around(violation));
+    }
+    html + &figure("The whole run", svg(cluster, trace))
+}
+
+/// All recorded events of the traffic, as lines of text.
+fn traffic(cluster: &Cluster, trace: &Trace) -> String {
+    let line =
+        |it: &WireEvent| format!("{:>11}  {}\n", time::shown(it.time), it.description(cluster));
+    trace.run.traffic.capture().events.iter().map(line).collect()
 }
 
 fn log_lines(lines: &[&LogLine]) -> String {
@@ -108,24 +144,18 @@ fn log(cluster: &Cluster, trace: &Trace, node: usize, period: &Range<Time>) -> S
 /// The page of a trace, with the lines of its `explanation`.
 pub fn html(cluster: &Cluster, trace: &Trace, explanation: &[String]) -> String {
     let period = period_of_violation(trace);
-    let mut timelines = format!("<h2>The whole run</h2><figure>{}</figure>", svg(cluster, trace));
-    let length = (period.end - period.start).max(MILLISECOND);
-    if trace.property().is_some() && 2 * length < trace.run.end {
-        let around = period.start.saturating_sub(length / 4)..period.end + length / 3;
-        let drawn = timeline::svg(cluster, trace, around);
-        timelines += &format!("<h2>Around the violation</h2><figure>{drawn}</figure>");
-    }
     let logs = (0..cluster.nodes.len()).map(|node| log(cluster, trace, node, &period));
     let texts = [
         ("title", format!("{}: {}", cluster.source.name(), trace.verdict.clause(""))),
         ("from", [std::slice::from_ref(&trace.from), &cluster.source.set].concat().join(", ")),
         ("explanation", explanation.join("\n")),
         ("listing", listing::lines(cluster, trace, &Selection::all(false)).join("\n")),
+        ("traffic", traffic(cluster, trace)),
         ("file", cluster.source.text.clone()),
     ];
     let texts = texts.each_ref().map(|(name, text)| (*name, text.as_str()));
     // Users' text is escaped, so only the template has these comments.
     markup::page_with_assets(TEMPLATE, &[ASSETS], &texts, &serde_json::Value::Null)
-        .replacen("<!-- timelines -->", &timelines, 1)
+        .replacen("<!-- timelines -->", &timelines(cluster, trace, &period), 1)
         .replacen("<!-- logs -->", &logs.collect::<String>(), 1)
 }

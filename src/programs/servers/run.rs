@@ -207,7 +207,7 @@ pub struct Run {
     /// The crash points that the nodes have reached.
     #[serde(skip)]
     pub points: RunPoints,
-    #[serde(skip)]
+    #[serde(default)]
     pub traffic: Traffic,
     /// The stacks of a failure that is shown. They don't count when runs are compared.
     #[serde(default, skip_serializing_if = "Stacks::is_empty")]
@@ -434,6 +434,7 @@ impl Run {
             .chain(self.calls.iter().map(|call| call.client))
             .chain(self.logs.iter().map(|line| line.node))
             .chain(self.stacks.threads.iter().map(|thread| thread.node))
+            .chain(self.traffic.capture().events.into_iter().flat_map(|event| event.link))
             .chain(self.failed_node)
             .chain(self.not_undone)
             .chain(self.unstopped.iter().chain(&self.down).copied())

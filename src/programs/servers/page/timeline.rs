@@ -1,5 +1,5 @@
-//! A period of a run as SVG: a lane for each node, with its calls or its log, and a band
-//! for each fault.
+//! A period of a run as SVG: a lane for each node, with its calls or its log, a band for each
+//! fault, and arrows for the traffic.
 
 use std::ops::Range;
 
@@ -14,6 +14,7 @@ use crate::servers::cluster::Cluster;
 use crate::servers::faults::{self, Fault};
 use crate::servers::listing;
 use crate::servers::run::{Call, Event, LogLine};
+use crate::servers::traffic::{Kind, WireEvent};
 
 const STYLE: &str = include_str!("timeline.css");
 const WIDTH: f64 = 1200.0;
@@ -36,6 +37,9 @@ const LETTER: f64 = 6.5;
 /// The most calls that a timeline draws, since more could not be told apart. The calls of the
 /// violation are always drawn, too.
 const CALLS_MAX: usize = 5_000;
+/// The most arrows that a timeline draws. With more traffic, it draws only that of the clients, or
+/// none.
+const ARROWS_MAX: usize = 100;
 
 /// The picture of a period of a run, while it is drawn.
 struct Timeline<'a> {
@@ -45,6 +49,8 @@ struct Timeline<'a> {
     lanes: Vec<Option<usize>>,
     /// The SVG elements that have been drawn so far.
     body: String,
+    /// The horizontal extent and the baseline of each label so far.
+    labels: Vec<(Range<f64>, f64)>,
 }
 
 impl Timeline<'_> {
@@ -138,7 +144,10 @@ impl Timeline<'_> {
         };
         if room > 3 {
             let place = [self.x(times.start) + 4.0, top + 13.0 + 14.0 * row];
-            self.text("fault", place, &shortened(&label, room));
+            let label = shortened(&label, room);
+            self.labels
+                .push((place[0]..place[0] + LETTER * label.chars().count() as f64, place[1]));
+            self.text("fault", place, &label);
         }
     }
 
@@ -174,21 +183,60 @@ impl Timeline<'_> {
         self.rectangle(class, &times, [top + (LANE - BAR) / 2.0, BAR], &title);
     }
 
-    /// Labels the calls of the violation, above or below their bars, where there is room.
+    /// Writes a label that begins at `x`, above or below the bars of the lane at `top`, if there is
+    /// room.
+    fn label(&mut self, class: &str, [x, top]: [f64; 2], text: &str) {
+        let label = shortened(text, 48);
+        let width = LETTER * label.chars().count() as f64;
+        let x = x.min(WIDTH - width);
+        let is_free = |y: &f64| {
+            !self
+                .labels
+                .iter()
+                .any(|(used, at)| (at - y).abs() < BAR && used.start < x + width && x < used.end)
+        };
+        if let Some(y) = [top + 13.0, top + LANE - 5.0].into_iter().find(is_free) {
+            self.labels.push((x..x + width + LETTER, y));
+            self.text(class, [x, y], &label);
+        }
+    }
+
+    /// Labels the calls of the violation.
     fn label_core(&mut self, core: &[&Call]) {
-        let mut taken: Vec<(Range<f64>, f64)> = Vec::new();
         let period = self.period.clone();
         for call in core.iter().filter(|call| period.contains(&call.invoked.time)) {
             let Some(top) = self.y(Some(call.client)) else { continue };
-            let label = shortened(&listing::operation(call), 48);
-            let width = LETTER * label.chars().count() as f64;
-            let x = self.x(call.invoked.time).min(WIDTH - width);
-            let is_free = |y: &f64| {
-                !taken.iter().any(|(used, at)| at == y && used.start < x + width && x < used.end)
+            self.label("label", [self.x(call.invoked.time), top], &listing::operation(call));
+        }
+    }
+
+    /// Draws an arrow for each message, stall and reset among `events`.
+    fn draw_traffic(&mut self, mut events: Vec<WireEvent>) {
+        events.retain(|it| {
+            self.period.contains(&it.time)
+                && !matches!(it.kind, Kind::Connects { .. } | Kind::Closes)
+        });
+        if events.len() > ARROWS_MAX {
+            events.retain(|it| it.link.iter().any(|node| self.cluster.clients().contains(node)));
+        }
+        for event in events.iter().filter(|_| events.len() <= ARROWS_MAX) {
+            let [Some(from), Some(to)] = event.link.map(|it| self.y(Some(it))) else { continue };
+            let class = match event.kind {
+                Kind::Sends { is_lost: false, .. } | Kind::Resumes => "message",
+                _ => "trouble",
             };
-            if let Some(y) = [top + 13.0, top + LANE - 5.0].into_iter().find(is_free) {
-                taken.push((x..x + width + LETTER, y));
-                self.text("label", [x, y], &label);
+            let (x, head) = (self.x(event.time), 6_f64.copysign(to - from));
+            let title = format!("{}  {}", time::shown(event.time), event.description(self.cluster));
+            self.body += &format!(
+                "<path class='{class}' d='M{x:.1} {}V{}m-3 {back}l3 {head}l3 {back}'>\
+                 <title>{}</title></path>",
+                from + LANE / 2.0,
+                to + LANE / 2.0 - head,
+                escaped(&title),
+                back = -head,
+            );
+            if let Kind::Sends { line, .. } = &event.kind {
+                self.label("sent", [x + 5.0, from], line);
             }
         }
     }
@@ -198,7 +246,7 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
     let nodes = cluster.servers().chain(trace.plan.clients.iter().copied());
     let lanes = [None].into_iter().chain(nodes.map(Some)).collect();
     let (mut timeline, run) =
-        (Timeline { cluster, period, lanes, body: String::new() }, &trace.run);
+        (Timeline { cluster, period, lanes, body: String::new(), labels: Vec::new() }, &trace.run);
     timeline.draw_grid();
     for (index, timed) in run.events.iter().enumerate() {
         let begin = timed.timestamp.time;
@@ -234,5 +282,6 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
     }
     core.iter().for_each(|call| timeline.draw_call(call, true, run.end));
     timeline.label_core(&core);
+    timeline.draw_traffic(run.traffic.capture().events);
     markup::svg((WIDTH as usize, timeline.bottom() as usize + 2), "timeline", STYLE, &timeline.body)
 }

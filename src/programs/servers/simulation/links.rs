@@ -16,6 +16,7 @@ use crate::servers::plan::Plan;
 use crate::servers::revision::Revision;
 use crate::servers::run::Event;
 use crate::servers::targets::Link;
+use crate::servers::traffic::{Fate, Sent};
 
 /// The time from the arrival of a packet until its program is woken. The program takes the packets
 /// that arrive meanwhile in the same step.
@@ -151,13 +152,17 @@ impl Simulation<'_> {
 
     fn send(&mut self, from: usize, time: Time, mut packet: Packet) {
         self.run.packets += 1;
-        self.run.traffic.add(time, from, &packet);
         (time, &packet).hash(&mut self.digest);
         let Some(to) = self.cluster.node_at(packet.to.ip()) else { return };
         self.contacts.note([from, to], !packet.data().is_empty(), time);
         let rest = self.links.cut(&mut packet);
         self.transmit([from, to], time, (&packet, false));
         rest.inspect(|rest| self.transmit([from, to], time, (rest, true)));
+    }
+
+    fn capture(&mut self, link: Link, packet: &Packet, fate: Fate) {
+        let (time, after) = (self.now, self.positions);
+        self.run.traffic.add(Sent { time, after, link, packet: packet.clone(), fate });
     }
 
     /// Notes that the latest fault of this `kind` has had an effect.
@@ -182,6 +187,7 @@ impl Simulation<'_> {
                     && (links.contains(&[node, peer]) || links.contains(&[peer, node]))
                 {
                     self.note_hit(Nemesis::Reset);
+                    self.capture([peer, node], &packet, Fate::IsForged);
                     self.schedule(self.now, Pending::Arrival { node, packet });
                 }
             }
@@ -191,6 +197,8 @@ impl Simulation<'_> {
     /// Schedules the arrivals of a packet, which is the rest of a segment if `is_rest`.
     fn transmit(&mut self, link @ [_, node]: Link, time: Time, (packet, is_rest): (&Packet, bool)) {
         let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
+        let is_lost = arrivals.is_empty() || self.machines[node].interface.is_none();
+        self.capture(link, packet, if is_lost { Fate::IsLost } else { Fate::Arrives });
         hit.into_iter().for_each(|kind| self.note_hit(kind));
         if hit == Some(Nemesis::Reset) {
             let ends = [packet.from, packet.to];
