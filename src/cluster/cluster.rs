@@ -4,6 +4,7 @@ mod faults;
 mod load;
 mod nodes;
 mod properties;
+mod scripts;
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -95,7 +96,10 @@ impl Cluster {
     #[track_caller]
     pub fn history<O: Object>(self, _: O) -> Cluster<O> {
         let mut definition = self.definition;
-        assert!(definition.clients.is_empty(), "call `history` before `clients`");
+        assert!(
+            definition.clients_with_steps().next().is_none(),
+            "call `history` before `clients`"
+        );
         definition.file.object = O::NAME.map(Into::into);
         let operations = O::OPERATIONS.map(|all| all.iter().map(|it| it.to_string()).collect());
         definition.file.operations = definition.file.operations.or(operations);

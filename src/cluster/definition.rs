@@ -10,6 +10,7 @@ use seedbed_programs::harness::settings::{Distribution, Nemesis, Settings};
 use seedbed_programs::harness::verdict::WITHIN_LIMITS;
 use seedbed_programs::servers::cluster::Cluster;
 use seedbed_programs::servers::file::{BEFORE_LOAD, Command, File, FileSystem, OnExit, UserFault};
+use seedbed_programs::servers::invariant::Invariant;
 use seedbed_programs::servers::template::literal;
 use seedbed_programs::servers::{Origin, Test, Trace, options};
 
@@ -42,6 +43,7 @@ pub(crate) struct Definition {
     pub long_faults: Option<bool>,
     pub fault_interval: Option<Duration>,
     pub limits: Limits,
+    pub invariants: Vec<Invariant>,
     /// Whether the calls were chosen by their names, so that a closure might not know them.
     pub has_untyped_calls: bool,
     /// Whether a server may catch a panic, and go on.
@@ -104,9 +106,13 @@ impl Definition {
         self.file.fault.push(fault);
     }
 
+    pub fn clients_with_steps(&self) -> impl Iterator<Item = &Group> {
+        self.clients.iter().filter(|group| !group.table.script)
+    }
+
     /// The names of `count` further clients, which go on from the number of the earlier ones.
     pub fn client_names(&self, count: usize) -> Vec<String> {
-        let earlier: usize = self.clients.iter().map(|group| group.table.names.len()).sum();
+        let earlier: usize = self.clients_with_steps().map(|group| group.table.names.len()).sum();
         (1..=count).map(|number| format!("c{}", earlier + number)).collect()
     }
 
@@ -172,7 +178,7 @@ impl Definition {
         replayed: Option<&Trace>,
     ) -> Result<Test, String> {
         if self.has_untyped_calls
-            && self.clients.iter().any(|it| it.closures.contains_key(&Stage::Main))
+            && self.clients_with_steps().any(|it| it.closures.contains_key(&Stage::Main))
         {
             return Err("`object` is for outside commands: closures need `history`".to_owned());
         }
@@ -189,7 +195,7 @@ impl Definition {
             cpu_max: self.limits.cpu_max.saturating_mul(factor),
         };
         let mut test = Test::new(cluster, settings, limits)?;
-        test.origin = Some(origin);
+        (test.origin, test.invariants) = (Some(origin), self.invariants.clone());
         Ok(test)
     }
 }

@@ -34,6 +34,7 @@
 //!     .assert_holds();
 //! ```
 //!
+//! A [script](Cluster::script) chooses faults by itself, between its own requests.
 //! A [`CrashTest`] needs no cluster: it crashes one closure at each of its system calls.
 //!
 //! # A run
@@ -60,6 +61,7 @@
 //! | `servers get ready after a restart` | a server does not listen 20 seconds after the faults |
 //! | `nodes stay within their limits` | a node exceeds its limit on CPU time or memory |
 //! | the message of an assertion | an Antithesis *always* is false, or an *unreachable* reached |
+//! | the name of an [invariant](Cluster::invariant) | the published values contradict it |
 //! | a consistency model | the clients' history contradicts it; see `Cluster::history` |
 //!
 //! A test is *vacuous*, and fails, if no step is ok, if one of its kinds of fault never hits
@@ -135,6 +137,7 @@ pub mod property;
 mod regressions;
 mod reply;
 mod report;
+mod script;
 mod simulation;
 mod tasks;
 mod verdict;
@@ -150,5 +153,6 @@ pub use node::Node;
 pub use program::Program;
 pub use reply::{Reply, Step};
 pub use report::Report;
+pub use script::Script;
 pub use tasks::{CustomFault, Leader};
 pub use verdict::Verdict;

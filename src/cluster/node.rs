@@ -87,6 +87,17 @@ impl Node {
     pub fn listen_address(&self) -> SocketAddr {
         (Ipv4Addr::UNSPECIFIED, self.port).into()
     }
+
+    /// Publishes a `value` for the cluster's [invariants](crate::Cluster::invariant). It replaces
+    /// this server's last one, and is dropped when the server crashes or exits.
+    ///
+    /// # Panics
+    /// If the value has no form in JSON, such as a map whose keys are structs.
+    #[track_caller]
+    pub fn publish(&self, value: impl Serialize) {
+        let value = serde_json::to_value(value).expect("a published value must fit into JSON");
+        report(&Report::Publish(value));
+    }
 }
 
 /// Counts a further cluster or crash test of the running test, and returns the number of earlier

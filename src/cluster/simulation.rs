@@ -244,8 +244,11 @@ impl Simulation {
     }
 
     /// Whether a replayed run could have shown its bug: a step has succeeded, and after faults a
-    /// final one has. A plan without steps needs none.
+    /// final one has. A plan without steps needs none. An invariant needs a published value.
     fn has_evidence(&self, Trace { plan, run, .. }: &Trace) -> bool {
+        if !self.test.invariants.is_empty() && run.publications().next().is_none() {
+            return false;
+        }
         let has_faults = plan.kinds_of_faults().next().is_some();
         let needs_final = has_faults && !self.test.cluster.may_stay_unavailable;
         let mut successes = run.calls.iter().filter(|call| call.has_succeeded());

@@ -128,7 +128,11 @@ fn a_test_can_give_each_key_of_a_file() {
     compare(keys_of::<File>(), &[&all], &["parameters"]);
     compare(&[&OPTIONS[..], &LIMITS].concat(), &[&all["options"]], &["latency"]);
     compare(&SETTINGS, &[&all["faults"]], &[]);
-    compare(keys_of::<file::Group>(), &[&all["server"][0], &all["client"][0]], &["closure"]);
+    compare(
+        keys_of::<file::Group>(),
+        &[&all["server"][0], &all["client"][0]],
+        &["closure", "script"],
+    );
     compare(keys_of::<file::Ready>(), &[&all["server"][0]["ready"]], &[]);
     compare(keys_of::<file::BeforeLoad>(), &[&all["before-load"]], &[]);
     compare(keys_of::<file::Leader>(), &[&all["leader"], &logged["leader"]], &[]);

@@ -324,3 +324,41 @@ fn a_saved_state_of_a_crash_test_is_checked_again_with_a_backtrace() {
         assert!(again.contains(text) && !message.contains(text), "{text}: {again}");
     }
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+#[ignore = "slow"]
+fn a_scripted_failure_is_shrunk_replayed_and_kept_with_its_traffic() {
+    let package = Package::new();
+    let expect = |variables: &[(&str, &str)], passes: bool, text: &str| {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args(["a_restarted_server_does_not_vote_twice", "--ignored", "--nocapture"]);
+        let (has_passed, output) = package.run(command, variables);
+        assert!(has_passed == passes && output.contains(text), "`{text}` is expected in\n{output}");
+        output
+    };
+    let message =
+        expect(&[BUG, ("SEEDBED_KEEP", "1")], false, "\"one leader in a term\" is violated");
+    assert!(!message.contains("pauses") && !message.contains("packets are lost"), "{message}");
+    let page = fs::read_to_string(package.path(after(&message, "view:"))).unwrap();
+    assert!(page.split("<h2>").nth(1).unwrap().starts_with("From the fault to the violation"));
+    let mut rest = message.as_str();
+    for line in [
+        "partition: a | c",
+        "#1 script connects to a:7000",
+        "#1 script -> a: lead",
+        "#2 a -> b: vote",
+        "a publishes 1",
+        "#1 is closed by a",
+        "b crashes",
+        "stalls from c to a",
+        "c -> b: vote",
+        "c publishes 1",
+    ] {
+        rest = rest.split_once(line).unwrap_or_else(|| panic!("`{line}` is not in\n{message}")).1;
+        assert!(page.contains(&line.replace('>', "&gt;")), "{line}");
+    }
+    expect(&[BUG, ("SEEDBED_REPLAY", after(&message, "trace:"))], false, "c publishes 1");
+    expect(&[BUG], false, "in the regression trace");
+    expect(&[], true, "replayed: 1 regression trace");
+}

@@ -36,12 +36,17 @@ pub async fn ask(request: &str) -> Option<String> {
 
 /// The answer of the server `host` to `request`, if it comes within 300 ms.
 pub async fn ask_at(host: &str, request: &str) -> Option<String> {
+    ask_within(host, request, 300).await
+}
+
+/// The answer of the server `host` to `request`, if it comes within so many `milliseconds`.
+pub async fn ask_within(host: &str, request: &str, milliseconds: u64) -> Option<String> {
     let exchange = async {
         let mut stream = BufReader::new(TcpStream::connect((host, PORT)).await.ok()?);
         stream.write_all(format!("{request}\n").as_bytes()).await.ok()?;
         stream.lines().next_line().await.ok()?
     };
-    tokio::time::timeout(Duration::from_millis(300), exchange).await.ok()?
+    tokio::time::timeout(Duration::from_millis(milliseconds), exchange).await.ok()?
 }
 
 /// Counts its requests in a file, and returns the new count. Without `syncs`, a power loss may undo

@@ -7,6 +7,7 @@
 use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// The end of a sentence about a node that exits without [`Report::Start`], and the advice on it.
 pub const BEFORE_CLOSURE: &str = "before its closure begins. Each node runs the test's body again, \
@@ -23,6 +24,25 @@ pub enum Report {
     Panic(Panic),
     /// The command of a crash test makes this promise.
     Promise(String),
+    /// The node publishes this value for the cluster's invariants.
+    Publish(Value),
+    /// The script asks for this action.
+    Script(Action),
+}
+
+/// What a script does to the nodes with the given names.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Action {
+    Partition([Vec<String>; 2]),
+    /// The script's partitions end.
+    Heal,
+    Crash(String),
+    Stop(String),
+    /// The script's crash or stop of this node ends.
+    Start(String),
+    Pause(String),
+    Resume(String),
 }
 
 /// A line of a source file.

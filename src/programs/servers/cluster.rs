@@ -93,6 +93,9 @@ fn validate_object(file: &File, front_end: FrontEnd) -> Result<(), String> {
             FrontEnd::CommandLine => format!("`{key}` needs an `object`"),
             FrontEnd::Builder => format!("`{key}` needs a `history` or an `object`"),
         }),
+        _ if file.object.is_some() && file.client.iter().all(|group| group.script) => {
+            Err("a `history` needs `clients` besides the `script`".to_owned())
+        }
         _ if file.object.is_some() && !cfg!(feature = "judge") => {
             Err("an `object` needs the feature `judge`".to_owned())
         }
@@ -327,6 +330,11 @@ impl Cluster {
         self.clients().filter(|client| matches!(self.nodes[*client].role, Role::Client))
     }
 
+    /// The index of the node that runs the script.
+    pub fn script(&self) -> Option<usize> {
+        self.nodes.iter().position(|node| matches!(node.role, Role::Script))
+    }
+
     /// Whether any client chooses its own calls, and prints its history.
     pub fn has_own_histories(&self) -> bool {
         self.nodes.iter().any(|node| matches!(node.role, Role::ClientWithHistory))
@@ -346,7 +354,8 @@ impl Cluster {
     /// restarted for its final calls. Its input ends after these, and it must then exit with 0.
     pub fn is_self_checking(&self, node: usize) -> bool {
         let node = &self.nodes[node];
-        matches!(node.role, Role::Client) && (node.program.is_closure() || self.object.is_none())
+        matches!(node.role, Role::Client | Role::Script)
+            && (node.program.is_closure() || self.object.is_none())
     }
 
     /// The indices of the nodes whose threads are preempted: the servers, or the clients of a

@@ -63,6 +63,8 @@ pub enum Fault {
     /// A write or a sync of this node has failed. The fault ends with a crash and a restart. Only a
     /// run has such a fault, since it is aimed at a point.
     DiskError(usize),
+    /// A server gets SIGTERM, and stays down until the fault ends. Only a script has such a fault.
+    Stop(usize),
 }
 
 /// A fault whose target is yet to be found.
@@ -141,7 +143,9 @@ impl Fault {
             Fault::DiskError(_) => Nemesis::DiskError,
             Fault::ClockSkew { .. } => Nemesis::ClockSkew,
             Fault::ClockJump { .. } => Nemesis::ClockJump,
-            Fault::Command { .. } | Fault::AtLeader(LeaderFault::Command(_)) => Nemesis::Command,
+            Fault::Command { .. } | Fault::Stop(_) | Fault::AtLeader(LeaderFault::Command(_)) => {
+                Nemesis::Command
+            }
         }
     }
 
@@ -163,6 +167,7 @@ impl Fault {
             | Fault::Crash(node)
             | Fault::PowerLoss(node)
             | Fault::DiskError(node)
+            | Fault::Stop(node)
             | Fault::Command { node, .. }
             | Fault::ClockSkew { node, .. }
             | Fault::ClockJump { node, .. } => [node].into(),
@@ -182,6 +187,7 @@ impl Fault {
             }
             Fault::Pause(node) => format!("{} pauses", cluster.name_of(node)),
             Fault::Crash(node) => format!("{} crashes", cluster.name_of(node)),
+            Fault::Stop(node) => format!("{} gets SIGTERM", cluster.name_of(node)),
             Fault::PowerLoss(node) => format!("{} loses power", cluster.name_of(node)),
             Fault::DiskError(node) => format!("{}'s disk fails", cluster.name_of(node)),
             Fault::ClockSkew { node, milliseconds } | Fault::ClockJump { node, milliseconds } => {
@@ -226,6 +232,7 @@ impl Fault {
                 format!("{} is killed, and its disk works again", cluster.name_of(node))
             }
             Fault::Crash(_)
+            | Fault::Stop(_)
             | Fault::PowerLoss(_)
             | Fault::ClockSkew { .. }
             | Fault::AtLeader(_) => {
@@ -304,6 +311,9 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
     if settings.long_faults && cluster.has_own_histories() {
         let [long, own] = [Setting::LongFaults, Setting::OwnHistory].map(|it| front_end.name(it));
         return Err(format!("`{long}` prolongs the load, which a client with `{own}` can't know"));
+    }
+    if cluster.script().is_some_and(|script| targets.nodes.contains(&script)) {
+        return Err(format!("`{}` can't name the script", front_end.name(Setting::FaultyNodes)));
     }
     let restarts = settings.nemesis.iter().any(|kind| kind.kills());
     if targets.crash_stop.iter().any(|node| !restarts || !targets.nodes.contains(node)) {

@@ -156,6 +156,9 @@ pub struct Group {
     pub upgrade: Option<Command>,
     /// Whether the clients of this group choose their own calls, and print their history.
     pub own_history: Option<bool>,
+    /// Whether the closure of this client is the script of its test.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub script: bool,
     /// Whether the command runs a closure. Only the traces of older releases have this key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub closure: bool,

@@ -25,6 +25,8 @@ use crate::harness::verdict::Outcome;
 const CALLS_MAX: usize = 40;
 /// The number of last preemptions that a listing has without `--full`.
 const PREEMPTIONS_MAX: usize = 8;
+/// The number of last published values that a listing has without `--full`.
+const VALUES_MAX: usize = 20;
 /// The number of events of the traffic that a listing has without `--full`.
 const TRAFFIC_MAX: usize = 30;
 /// The number of last lines of the failed node's log that a listing has.
@@ -103,6 +105,10 @@ pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
             format!("{} {}", cluster.name_of(*node), excerpt(how, 200))
         }
         Event::Leader { node } => format!("{} is the leader", cluster.name_of(*node)),
+        Event::Publishes { node, value } => {
+            format!("{} publishes {}", cluster.name_of(*node), shown(value))
+        }
+        Event::ScriptEnds => "the script returns".to_owned(),
         Event::FinalPhase => "the final calls begin".to_owned(),
         Event::Switch { node, switch } => switch_in(cluster.name_of(*node), switch, None),
         Event::InputEnds { node } => format!("{} makes its last checks", cluster.name_of(*node)),
@@ -137,11 +143,13 @@ fn gaps(listed: &BTreeSet<usize>, count: usize) -> impl Iterator<Item = Range<us
 /// An item of a listing: its time, its position, and one or more lines.
 type Item = (Time, u64, String);
 
-/// The items for the events of `run`. Only the last preemptions are among them, unless `is_full`.
+/// The items for the events of `run`. Only the last preemptions and published values are among
+/// them, unless `is_full`.
 fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
     let count = run.preemptions().count();
     let hidden = if is_full { 0 } else { count.saturating_sub(PREEMPTIONS_MAX) };
     let mut stacks = run.stacks.of_preemptions(count).enumerate();
+    let last_hidden = run.publications().nth_back(VALUES_MAX).filter(|_| !is_full).unwrap_or(0);
     let item = |timed: &TimedEvent| {
         let text = match &timed.event {
             Event::Switch { node, switch: switch @ Switch::Preempted { .. } } => match stacks
@@ -155,6 +163,8 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
                     lines.join("\n")
                 }
             },
+            Event::Publishes { .. } if timed.timestamp.position < last_hidden => return None,
+            _ if timed.timestamp.position == last_hidden => "... earlier values not listed".into(),
             _ => event(cluster, timed)?,
         };
         Some((timed.timestamp.time, timed.timestamp.position, text))

@@ -2,8 +2,8 @@
 //! `docs/servers.md` describes.
 //!
 //! As for Maelstrom's nodes, a seed becomes a plan, and a run is a function of its plan. But the
-//! programs talk over virtual TCP, so a run records no messages: it has the clients' calls, the
-//! logs, and a digest of all packets.
+//! programs talk over virtual TCP, so a run records no whole messages: it has the clients' calls,
+//! the logs, an outline of the traffic, and a digest of all packets.
 //!
 //! A trace also has digests of the executables, and of the files that were read from the folder of
 //! the cluster file.
@@ -39,7 +39,7 @@
 //! | `file`, `options`, `date`, `template`, `targets`, `overrides` | the definition of a cluster |
 //! | `program`, `tasks`, `nodes`, `cluster` | that definition, once it is checked |
 //! | `revision`, `workload`, `faults`, `permanent`, `plan` | what a seed draws |
-//! | `properties`, `closures`, `assertions` | what must hold, and what nodes report |
+//! | `properties`, `invariant`, `closures`, `assertions` | what must hold, and nodes' reports |
 //! | `host`, `setup` | the programs and their folders |
 //! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
 //! | `history`, `verdict`, `summary` | what a run shows, and a range of seeds |
@@ -56,6 +56,7 @@ pub mod file;
 #[cfg(feature = "judge")]
 mod history;
 mod host;
+pub mod invariant;
 mod listing;
 mod nodes;
 pub mod options;
@@ -95,6 +96,7 @@ use crate::harness::time::{self, MILLISECOND};
 use crate::harness::verdict::{Stop, Verdict};
 use cluster::Cluster;
 pub use host::Commands;
+use invariant::Invariant;
 use plan::Plan;
 use revision::Revision;
 use run::Run;
@@ -110,10 +112,11 @@ pub struct Test {
     settings: Settings,
     limits: Limits,
     revision: Revision,
-    /// The calls that clients get; `None` if all clients print their own history.
+    /// The calls that clients get; `None` if none gets any.
     workload: Option<Workload>,
     /// The `#[test]` that has the cluster, unless a cluster file has it.
     pub origin: Option<Origin>,
+    pub invariants: Vec<Invariant>,
 }
 
 impl Test {
@@ -129,7 +132,15 @@ impl Test {
         }
         faults::validate(&cluster, &settings)?;
         permanent::validate(&cluster, &settings)?;
-        Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload, origin: None })
+        Ok(Test {
+            cluster,
+            settings,
+            limits,
+            revision: Revision::LATEST,
+            workload,
+            origin: None,
+            invariants: Vec::new(),
+        })
     }
 
     /// Repeats the run of `trace`, and writes a core file into `folder`. `request` is `NODE` for

@@ -58,6 +58,8 @@ pub enum Role {
     Client,
     /// A client that chooses its own calls, and prints their invocations and responses.
     ClientWithHistory,
+    /// A client that gets no calls. Its closure runs once, and begins and ends faults.
+    Script,
     /// A machine that runs tasks on demand, and has no command of its own.
     Tasks,
 }
@@ -197,12 +199,18 @@ impl Member<'_> {
         else {
             return Ok(Role::Tasks);
         };
-        if !self.is_server && (joins_at.is_some() || upgrade.is_some()) {
+        let is_script = self.group.is_some_and(|group| group.script);
+        if is_script
+            && self.group.is_some_and(|it| !matches!(it.command, file::Command::Closure { .. }))
+        {
+            return Err("only a closure of a `#[test]` can be a `script`".into());
+        } else if !self.is_server && (joins_at.is_some() || upgrade.is_some()) {
             return Err("`joins-at` and `upgrade` are only for servers".into());
         } else if !self.is_server {
             return match ready.is_some() || after.is_some() || on_exit.is_some() {
                 true => Err("`ready`, `after` and `on-exit` are only for servers".into()),
                 false if *own_history == Some(true) => Ok(Role::ClientWithHistory),
+                false if is_script => Ok(Role::Script),
                 false => Ok(Role::Client),
             };
         } else if own_history.is_some() {

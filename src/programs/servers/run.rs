@@ -102,6 +102,13 @@ pub enum Event {
     InputEnds {
         node: usize,
     },
+    /// The closure of a node publishes another value.
+    Publishes {
+        node: usize,
+        value: Value,
+    },
+    /// The closure of the script has returned.
+    ScriptEnds,
     /// A thread of a closure panics.
     Panic {
         node: usize,
@@ -230,10 +237,11 @@ impl Event {
             | Event::Leader { node }
             | Event::Switch { node, .. }
             | Event::InputEnds { node }
+            | Event::Publishes { node, .. }
             | Event::Panic { node, .. }
             | Event::AssertionFails { node, .. }
             | Event::Exit { node, .. } => [*node].into(),
-            Event::LoadBegins | Event::FinalPhase => BTreeSet::new(),
+            Event::LoadBegins | Event::ScriptEnds | Event::FinalPhase => BTreeSet::new(),
         }
     }
 }
@@ -348,6 +356,12 @@ impl Run {
     pub fn ends_with_exit_of(&self, node: usize) -> bool {
         let last = self.events.last().map(|timed| &timed.event);
         matches!(last, Some(Event::Exit { node: exited, .. }) if *exited == node)
+    }
+
+    /// The positions of the events at which a node publishes a value.
+    pub fn publications(&self) -> impl DoubleEndedIterator<Item = u64> {
+        let all = self.events.iter().filter(|it| matches!(it.event, Event::Publishes { .. }));
+        all.map(|timed| timed.timestamp.position)
     }
 
     /// The planned preemptions that have stopped a thread.

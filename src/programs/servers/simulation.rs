@@ -19,6 +19,8 @@ mod logs;
 mod machines;
 mod oracles;
 mod preemptions;
+mod published;
+mod script;
 mod stacks;
 mod tasks;
 
@@ -35,6 +37,7 @@ use seedbed_supervisor::network::Packet;
 use seedbed_support::digest::Digest;
 
 use super::Test;
+use super::closures::Action;
 use super::cluster::Cluster;
 use super::faults::Fault;
 use super::host::{self, Commands};
@@ -58,6 +61,7 @@ use final_calls::FinalCalls;
 use life::Life;
 use links::Links;
 use machines::Machine;
+use published::Published;
 use tasks::Undos;
 
 /// The time after the recovery in which open calls may still end, and clients with their own
@@ -131,6 +135,15 @@ enum Pending {
     FaultEnds {
         index: usize,
     },
+    /// An action of the script takes effect, after the packets that the script has sent before it.
+    Script {
+        action: Action,
+    },
+    /// The load is over for the script, or all its time if this timeout `is_last`.
+    ScriptTimeout {
+        node: usize,
+        is_last: bool,
+    },
     /// A client goes on with its backlog.
     Continue {
         client: usize,
@@ -183,8 +196,11 @@ struct Simulation<'a> {
     /// fault at the leader has its target.
     faults: Vec<(usize, Fault)>,
     aimer: Aimer,
-    /// The index of the next fault that is aimed at a point.
-    next_aimed_index: usize,
+    /// The present faults of the script, each with its index.
+    scripted: Vec<(usize, Fault)>,
+    published: Published,
+    /// The index of the next fault that is aimed at a point, or that the script begins.
+    next_unplanned_index: usize,
     /// The scheduled event at which the first boot ends, while all servers are ready.
     end_of_boot: Option<Due>,
     undos: Undos,
@@ -318,7 +334,9 @@ impl<'a> Simulation<'a> {
             faults: Vec::new(),
             aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings))
                 .with_linux_errors(test.revision >= Revision::Writeback),
-            next_aimed_index: plan.faults.len(),
+            next_unplanned_index: plan.faults.len(),
+            scripted: Vec::new(),
+            published: Published::default(),
             end_of_boot: None,
             undos: Undos::default(),
             coverage: BTreeMap::new(),
@@ -376,6 +394,7 @@ impl<'a> Simulation<'a> {
             assert!(self.now <= due.time, "time does not go back");
             self.now = due.time;
             self.handle(pending)?;
+            self.check_invariants()?;
             self.machines.iter().for_each(Machine::assert_invariants);
         }
         Ok(())
@@ -394,6 +413,8 @@ impl<'a> Simulation<'a> {
             Pending::Preemption { index } => self.arm_preemption(index),
             Pending::FaultBegins { index } => self.begin_planned_fault(index)?,
             Pending::FaultEnds { index } => self.end_fault(index)?,
+            Pending::Script { action } => self.act(&action)?,
+            Pending::ScriptTimeout { node, is_last } => self.check_script(node, is_last)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
             Pending::UndoRetry { task } => self.retry_undo(task)?,
@@ -428,7 +449,10 @@ impl<'a> Simulation<'a> {
         self.record(Event::LoadBegins);
         self.note_servers_on_loopback();
         for client in &plan.clients {
-            self.schedule_first_start(*client);
+            match self.cluster.script() == Some(*client) {
+                true => self.schedule_script(*client),
+                false => self.schedule_first_start(*client),
+            }
         }
         for node in self.cluster.servers() {
             if let Some(time) = self.cluster.nodes[node].joins_at() {
@@ -453,11 +477,15 @@ impl<'a> Simulation<'a> {
         self.schedule(origin + plan.duration, Pending::EndOfLoad);
     }
 
-    /// Begins the recovery as soon as no command of a fault is running, and no `undo` is needed.
+    /// Begins the recovery as soon as neither the script nor a command of a fault is running, and
+    /// no `undo` is needed.
     fn begin_recovery(&mut self) {
         let is_patient = self.now < self.undo_deadline();
         self.phase = Phase::Recovery;
-        if self.has_running_commands() || is_patient && self.undos.owed(false).next().is_some() {
+        if self.is_script_running()
+            || self.has_running_commands()
+            || is_patient && self.undos.owed(false).next().is_some()
+        {
             self.schedule(self.now + POLL_INTERVAL, Pending::EndOfLoad);
             return;
         }

@@ -153,6 +153,9 @@ impl Store for Test {
         if (&new.text, &new.set) != (&old.text, &old.set) {
             notes.push("the cluster has changed; it gets the same calls and faults".to_owned());
         }
+        if repeated.run.publications().next().is_some() {
+            notes.push("only a replay in the run's `#[test]` checks its invariants".to_owned());
+        }
         notes
     }
 

@@ -121,6 +121,11 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     if let Some(vacuous) = missing_end(test, run) {
         return Some(vacuous);
     }
+    if let Some(invariant) = test.invariants.first().filter(|_| run.publications().next().is_none())
+    {
+        let reason = format!("no node publishes a value for the invariant \"{}\"", invariant.name);
+        return Some(Verdict::vacuous(Skip::AssertionNeverHolds, reason));
+    }
     let is_node_fault = |it: &TimedEvent| match &it.event {
         Event::FaultBegins(Fault::Command { .. }) => run.hits.contains(&it.timestamp.position),
         Event::FaultBegins(fault) => fault.links().is_none(),
@@ -151,7 +156,8 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     // The judge of an object's history has its own rules of evidence.
-    if run.are_servers_unheard && test.cluster.object.is_none() {
+    let has_only_invariants = test.workload.is_none() && !test.invariants.is_empty();
+    if run.are_servers_unheard && test.cluster.object.is_none() && !has_only_invariants {
         let reason = "calls succeed, but no server has answered a client since its last start";
         return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
     }

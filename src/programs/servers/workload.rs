@@ -123,18 +123,15 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// The workload of a cluster's object; `None` if all clients print their own history. Fails if
-    /// the object has no workload, or `operations` does not fit it.
+    /// The workload of a cluster's object; `None` if no client gets calls. Fails if the object
+    /// has no workload, or `operations` does not fit it.
     pub fn of(cluster: &Cluster) -> Result<Option<Workload>, String> {
         let Cluster { object, operations, .. } = cluster;
         let writers = if cluster.each_takes_writes { Callers::InTurn } else { Callers::All };
         let Some(object) = object else {
-            return Ok(Some(Workload {
-                kind: Kind::Steps,
-                all: &["step"],
-                chosen: vec!["step"],
-                writers,
-            }));
+            let steps =
+                Workload { kind: Kind::Steps, all: &["step"], chosen: vec!["step"], writers };
+            return Ok(cluster.driven_clients().next().map(|_| steps));
         };
         let own_history = cluster.front_end.name(Setting::OwnHistory);
         if cluster.driven_clients().next().is_none() {

@@ -119,7 +119,7 @@ impl Timeline<'_> {
             Fault::SlowLink { .. } => ("pause", 1.0),
             Fault::Pause(_) => ("pause", 2.0),
             Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
-            Fault::Command { .. } => ("pause", 0.0),
+            Fault::Command { .. } | Fault::Stop(_) => ("pause", 0.0),
             Fault::DiskError(_) => ("other", 0.0),
         };
         let description = fault.description(self.cluster);
@@ -139,6 +139,7 @@ impl Timeline<'_> {
         let label = match *fault {
             Fault::Command { index, .. } => self.cluster.tasks.faults[index].name.clone(),
             Fault::Partition(ref links) => faults::sides(links, self.cluster),
+            Fault::Stop(_) => "stop".to_owned(),
             _ if node.is_some() => name_of(&fault.kind()),
             _ => description,
         };

@@ -58,8 +58,8 @@ impl Simulation<'_> {
         }
         let first_event = self.run.events.len();
         for node in [node].into_iter().chain(others) {
-            let index = self.next_aimed_index;
-            self.next_aimed_index += 1;
+            let index = self.next_unplanned_index;
+            self.next_unplanned_index += 1;
             self.schedule(end, Pending::FaultEnds { index });
             self.begin_fault(index, fault(node))?;
         }

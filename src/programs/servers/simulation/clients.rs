@@ -126,13 +126,13 @@ impl Simulation<'_> {
         self.wake_by(node, self.now);
     }
 
-    fn invoke(&mut self, client: usize, process: usize, request: Value) {
+    pub(super) fn invoke(&mut self, client: usize, process: usize, request: Value) {
         let (invoked, index) = (self.next_timestamp(), self.run.calls.len());
         self.client(client).open.insert(process, index);
         self.run.calls.push(Call { client, process, request, invoked, end: None });
     }
 
-    fn complete(&mut self, index: usize, outcome: Outcome, response: Value) {
+    pub(super) fn complete(&mut self, index: usize, outcome: Outcome, response: Value) {
         let timestamp = self.next_timestamp();
         let call = &mut self.run.calls[index];
         call.end = Some(End { timestamp, outcome, response });
@@ -237,7 +237,7 @@ impl Simulation<'_> {
     /// to buffer its output, and notes the first client that has not exited.
     pub(super) fn check_own_histories(&mut self) -> Progress {
         for &node in &self.plan.clients {
-            if self.is_driven(node) {
+            if !matches!(self.cluster.nodes[node].role, Role::ClientWithHistory) {
                 continue;
             }
             let updates = self.run.calls.iter().filter(|call| {

@@ -190,9 +190,7 @@ impl Simulation<'_> {
         self.client(client).backlog.clear();
         let timeout = self.final_calls.exits.remove(&client);
         self.queue.cancel(timeout);
-        let latency = self.plan.latency.unwrap_or(self.test.settings.mean_latency());
-        self.final_calls.settled = self.now + SETTLING + SETTLING_LATENCIES * latency;
-        self.schedule(self.final_calls.settled, Pending::Deadline);
+        self.let_servers_settle();
         if timeout.is_none() {
             let how = "exits before its last step".to_owned();
             self.record(Event::Exit { node: client, how, is_requested: false });
@@ -201,6 +199,13 @@ impl Simulation<'_> {
             self.queue.cancel(Some(turn.timeout));
             self.begin_rounds();
         }
+    }
+
+    /// Lets the run go on until the servers have seen the end of a client that has just exited.
+    pub(super) fn let_servers_settle(&mut self) {
+        let latency = self.plan.latency.unwrap_or(self.test.settings.mean_latency());
+        self.final_calls.settled = self.now + SETTLING + SETTLING_LATENCIES * latency;
+        self.schedule(self.final_calls.settled, Pending::Deadline);
     }
 
     /// Whether a final write is due. It would hide that no write of the load has succeeded, and a

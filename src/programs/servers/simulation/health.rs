@@ -121,8 +121,9 @@ impl Simulation<'_> {
             return Ok(());
         }
         let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
-        if self.now < self.calm + timeout {
-            let due = self.schedule(self.calm + timeout, Pending::ReadyTimeout { node });
+        let calm = if self.is_script_running() { self.now } else { self.calm };
+        if self.now < calm + timeout {
+            let due = self.schedule(calm + timeout, Pending::ReadyTimeout { node });
             self.machines[node].ready_timeout = Some(due);
             return Ok(());
         }
@@ -164,7 +165,8 @@ impl Simulation<'_> {
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
         let is_own = !failure.is_supervisor_limit();
-        let may_stop = self.machines[node].may_stop_until >= Some(self.now);
+        let may_stop =
+            self.machines[node].may_stop_until >= Some(self.now) || self.has(&Fault::Stop(node));
         let is_requested =
             is_clean(failure, self.test.revision) && (may_stop || self.awaits_undo(node));
         // A signal may reach a server that has been paused since its start.
@@ -172,6 +174,8 @@ impl Simulation<'_> {
             return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));
         } else if matches!(definition.role, Role::Tasks) && is_own {
             return self.end_task(node, Some(failure));
+        } else if matches!(definition.role, Role::Script) && *failure == Failure::Exited(0) {
+            return self.end_script(node);
         } else if self.cluster.is_self_checking(node) && *failure == Failure::Exited(0) {
             self.note_exit_of_client(node);
             return Ok(());
@@ -259,7 +263,7 @@ impl Simulation<'_> {
         let is_present = self
             .faults
             .iter()
-            .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } if hit == node));
+            .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } | Fault::Stop(hit) if hit == node));
         self.machines[node].may_stop_until = None;
         self.require_undos(node);
         if self.are_undos_given_up() && self.awaits_undo(node) {

@@ -9,7 +9,7 @@ use crate::harness::time::{MILLISECOND, NANOSECONDS, Time};
 use crate::servers::faults::{Fault, LeaderFault};
 use crate::servers::host;
 use crate::servers::run::Event;
-use crate::servers::tasks::Search;
+use crate::servers::tasks::{Search, TaskId};
 
 impl Simulation<'_> {
     /// Begins the fault with the index `index` in the plan, or the search for its target.
@@ -61,6 +61,7 @@ impl Simulation<'_> {
         match fault {
             Fault::Reset(links) => self.reset_connections(&links, &|_| true),
             Fault::Crash(node) => self.kill(node),
+            Fault::Stop(node) => self.send_signal(node, "SIGTERM"),
             Fault::PowerLoss(node) => self.lose_power(node)?,
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
             Fault::Command { index: kind, node } => self.begin_user_fault(index, kind, node)?,
@@ -84,20 +85,24 @@ impl Simulation<'_> {
         Ok(())
     }
 
+    /// Sends `node` the `signal` of the fault that has just begun, if the node has a process.
+    fn send_signal(&mut self, node: usize, signal: &str) {
+        let life = &mut self.machines[node].life;
+        let Some(process) = life.process_mut() else { return };
+        process.signal(signal);
+        if ["SIGINT", "SIGQUIT", "SIGTERM"].contains(&signal) {
+            life.change(Transition::AskToStop);
+        }
+        self.run.hits.insert(self.positions);
+        self.wake_by(node, self.now);
+    }
+
     /// Begins the fault with the index `index` in the plan, and `kind` in the cluster file, at the
     /// server `node`.
     fn begin_user_fault(&mut self, index: usize, kind: usize, node: usize) -> Progress {
         let (fault, position) = (&self.cluster.tasks.faults[kind], self.positions);
-        let machine = &mut self.machines[node];
-        machine.may_stop_until = Some(Time::MAX);
-        if let Some((signal, process)) = fault.signal.as_ref().zip(machine.life.process_mut()) {
-            process.signal(signal);
-            if ["SIGINT", "SIGQUIT", "SIGTERM"].contains(&signal.as_str()) {
-                machine.life.change(Transition::AskToStop);
-            }
-            self.run.hits.insert(position);
-            self.wake_by(node, self.now);
-        }
+        self.machines[node].may_stop_until = Some(Time::MAX);
+        fault.signal.iter().for_each(|signal| self.send_signal(node, signal));
         let undo = fault.undo.get(node).copied();
         let Some(task) = fault.begin.get(node) else {
             undo.into_iter().for_each(|undo| self.undos.owe(undo, true));
@@ -127,18 +132,19 @@ impl Simulation<'_> {
             Fault::DiskError(node) => self.end_disk_error(node)?,
             Fault::Pause(node) => self.wake_by(node, self.now),
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
-            Fault::Command { index, node } => self.end_user_fault(index, node)?,
+            Fault::Command { index, node } => {
+                self.end_user_fault(node, self.cluster.tasks.faults[index].undo.get(node))?
+            }
+            Fault::Stop(node) => self.end_user_fault(node, None).and_then(|()| self.start(node))?,
             _ => {}
         }
         Ok(())
     }
 
-    /// Ends the fault with the index `index` in the cluster file at the server `node`. A server
-    /// that has stopped is started again. One that has not gets as long for that as it has for a
-    /// start.
-    fn end_user_fault(&mut self, index: usize, node: usize) -> Progress {
+    /// Ends a fault of the user at the server `node`. A server that has stopped is started again.
+    /// One that has not gets as long for that as it has for a start.
+    fn end_user_fault(&mut self, node: usize, undo: Option<&TaskId>) -> Progress {
         let grace = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
-        let undo = self.cluster.tasks.faults[index].undo.get(node);
         let machine = &mut self.machines[node];
         machine.may_stop_until = Some(self.now + grace);
         if let Life::Stopped = machine.life {

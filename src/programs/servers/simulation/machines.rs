@@ -238,14 +238,15 @@ impl Simulation<'_> {
         if !self.machines[node].life.is_scheduled() || self.has(&Fault::PowerLoss(node)) {
             return Ok(());
         }
-        let (is_crashed, has_jitter) = (self.has(&Fault::Crash(node)), self.has_jitter());
+        let is_kept_down = self.has(&Fault::Crash(node)) || self.has(&Fault::Stop(node));
+        let has_jitter = self.has_jitter();
         let (machine, definition) = (&mut self.machines[node], &self.cluster.nodes[node]);
         let seed = digest_of(&(self.plan.seed, node as u64, machine.starts));
         machine.interface.get_or_insert_with(|| Interface::new(definition.address, seed));
         let reboot =
             || draw_boot(self.test, Random::new(seed, "boot"), UPTIME_AFTER_REBOOT, self.now);
         let boot = *machine.boot.get_or_insert_with(reboot);
-        if is_crashed || !matches!(machine.life, Life::Down) {
+        if is_kept_down || !matches!(machine.life, Life::Down) {
             return Ok(());
         }
         let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
@@ -307,6 +308,7 @@ impl Simulation<'_> {
         self.queue.cancel(wake);
         self.queue.cancel(timeout);
         self.flush_log(node);
+        self.published.remove(node);
         self.logged_leader.take_if(|leader| *leader == node);
         self.serve_interface(node, None);
         self.abandon_calls(node);

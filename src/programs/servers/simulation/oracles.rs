@@ -31,6 +31,8 @@ impl Simulation<'_> {
                 self.record(Event::Panic { node, panic });
                 return Err(stop);
             }
+            Ok(Report::Publish(value)) => self.publish(node, value)?,
+            Ok(Report::Script(action)) => _ = self.schedule(self.now, Pending::Script { action }),
             Ok(Report::Promise(_)) | Err(_) => {
                 return Ok(self.machines[node].stdout == Stdout::Libtest);
             }
@@ -88,10 +90,14 @@ impl Simulation<'_> {
     /// start or call is pending.
     fn do_all_threads_wait(&self) -> bool {
         let only_checks = |pending: &Pending| {
-            use Pending::{Deadline, ExitTimeout, FinalCallTimeout, ReadyTimeout};
+            use Pending::{Deadline, EndOfLoad, ExitTimeout, FinalCallTimeout, ReadyTimeout};
             matches!(
                 pending,
-                Deadline | ExitTimeout { .. } | FinalCallTimeout { .. } | ReadyTimeout { .. }
+                Deadline
+                    | EndOfLoad
+                    | ExitTimeout { .. }
+                    | FinalCallTimeout { .. }
+                    | ReadyTimeout { .. }
             )
         };
         self.queue.iter().all(|(_, pending)| only_checks(pending))
@@ -108,6 +114,7 @@ impl Simulation<'_> {
                 let (operation, begin) = (call.function(), time::shown(call.invoked.time));
                 format!("The `{operation}` that {name} begins at {begin} does not end")
             }
+            None if self.cluster.script() == Some(client) => "The script does not return".into(),
             None => format!("{name} has no further step, but does not exit"),
         };
         if let Err(stop) = self.fail_if_unsupported(client, "hangs") {

@@ -1,0 +1,74 @@
+//! The script of a test, which begins and ends faults by itself.
+
+use std::time::Duration;
+
+use seedbed_programs::servers::closures::{Action, Report};
+
+use crate::node;
+use crate::program::strings;
+
+/// The sleep of a script in which the simulation carries out an action.
+const ACTION_TIME: Duration = Duration::from_millis(1);
+
+/// The handle by which a [script](crate::Cluster::script) begins and ends faults.
+///
+/// Each method takes a simulated millisecond, and has had its effect when it returns. A script ends
+/// only its own faults, so a random one may still keep a node down. The test fails if a name is
+/// unknown.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Script;
+
+impl Script {
+    /// The host name of the script's own node.
+    pub const NAME: &str = "script";
+
+    fn act(self, action: Action) {
+        node::report(&Report::Script(action));
+        std::thread::sleep(ACTION_TIME);
+    }
+
+    /// Drops all packets between the nodes of `one` side and those of the `other`, until
+    /// [`heal`](Self::heal). A node on neither side reaches both. Partitions add up.
+    pub fn partition(
+        self,
+        one: impl IntoIterator<Item: Into<String>>,
+        other: impl IntoIterator<Item: Into<String>>,
+    ) {
+        self.act(Action::Partition([strings(one), strings(other)]));
+    }
+
+    /// Ends all partitions of the script. A stalled connection goes on when TCP next retransmits.
+    pub fn heal(self) {
+        self.act(Action::Heal);
+    }
+
+    /// Kills the process of the node `name`, which stays down until [`start`](Self::start). All
+    /// that it has written survives.
+    pub fn crash(self, name: &str) {
+        self.act(Action::Crash(name.into()));
+    }
+
+    /// Sends the server `name` SIGTERM, and does not wait for its exit. It then stays down until
+    /// [`start`](Self::start).
+    pub fn stop(self, name: &str) {
+        self.act(Action::Stop(name.into()));
+    }
+
+    /// Starts the node `name` after a crash or a stop, and does not wait until it listens. A server
+    /// that is still stopping starts a second after its exit.
+    pub fn start(self, name: &str) {
+        self.act(Action::Start(name.into()));
+    }
+
+    /// Lets the process of the node `name` stand still until [`resume`](Self::resume). Its machine
+    /// still accepts connections and data.
+    pub fn pause(self, name: &str) {
+        self.act(Action::Pause(name.into()));
+    }
+
+    /// Ends the pause of the node `name`.
+    pub fn resume(self, name: &str) {
+        self.act(Action::Resume(name.into()));
+    }
+}

@@ -1,0 +1,132 @@
+//! What each action of a script does, and when an invariant is checked.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::time::Duration;
+
+use seedbed_cluster::{Cluster, Node, Script, Verdict, property};
+use tokio::time::sleep;
+
+use crate::service::{PORT, ask, ask_at, serve, short};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Publishes each word of a request, and answers with the number of requests since its start.
+async fn publisher(node: Node) {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    serve(node.clone(), move |request| {
+        request.split_whitespace().for_each(|word| node.publish(word));
+        (COUNT.fetch_add(1, SeqCst) + 1).to_string()
+    })
+    .await;
+}
+
+fn pair() -> Cluster {
+    short().preemptions(false).servers(["s1", "s2"], PORT, publisher)
+}
+
+#[test]
+fn each_action_takes_effect_at_once_and_lasts_until_it_is_ended() {
+    let cluster = pair().script(async |script| {
+        let expect = async |count: Option<&str>| {
+            assert_eq!(ask("").await.as_deref(), count);
+            assert!(ask_at("s2", "").await.is_some());
+        };
+        expect(Some("1")).await;
+        script.partition([Script::NAME], ["s1"]);
+        expect(None).await;
+        script.heal();
+        expect(Some("2")).await;
+        script.pause("s1");
+        expect(None).await;
+        script.resume("s1");
+        sleep(SECOND).await;
+        expect(Some("4")).await;
+        for end in [Script::crash, Script::stop] {
+            end(script, "s1");
+            expect(None).await;
+            sleep(5 * SECOND).await;
+            expect(None).await;
+            script.start("s1");
+            sleep(SECOND / 10).await;
+            expect(Some("1")).await;
+        }
+    });
+    cluster.simulate(0..4).assert_holds();
+}
+
+#[test]
+fn the_recovery_waits_for_the_script_and_ends_its_faults() {
+    let with_script = |seconds: u32| {
+        let cluster = pair().clients(1, async |mut client| {
+            while let Some(step) = client.next().await {
+                if ask("").await.is_some() {
+                    step.ok();
+                }
+            }
+        });
+        cluster.blocking_script(move |script| {
+            script.crash("s1");
+            script.partition(["c1"], ["s1"]);
+            std::thread::sleep(seconds * SECOND);
+        })
+    };
+    with_script(20).simulate(0..1).assert_holds();
+    with_script(1_000).simulate(0..1).assert_violated(property::STEPS_END);
+}
+
+#[test]
+fn a_script_fails_as_a_client_does() {
+    pair()
+        .script::<()>(async |_| panic!("it is wrong"))
+        .simulate(0..1)
+        .assert_panics("it is wrong");
+    let cluster = pair().blocking_script(|_| Err::<(), _>("it is wrong"));
+    cluster.simulate(0..1).assert_violated(property::CLIENTS_EXIT_WITH_0);
+    let idle = pair().blocking_script(|_| ()).simulate(0..1);
+    assert!(matches!(idle.verdict(), Verdict::Vacuous { .. }), "{idle}");
+}
+
+#[test]
+#[should_panic = "`script`: there is no node `s3`"]
+fn an_unknown_name_fails_the_test() {
+    pair().blocking_script(|script| script.crash("s3")).simulate(0..1).assert_holds();
+}
+
+/// s1 leads. After `fault` has hit it, s2 leads for an instant.
+fn with_two_leaders(fault: fn(Script, &str)) -> Cluster {
+    let cluster = pair().script(async move |script| {
+        ask("leader").await.unwrap();
+        fault(script, "s1");
+        ask_at("s2", "leader follower").await.unwrap();
+    });
+    cluster.invariant("one leader", |roles: &BTreeMap<String, String>| {
+        roles.values().filter(|role| *role == "leader").count() <= 1
+    })
+}
+
+#[test]
+fn an_invariant_sees_each_change_and_no_value_of_a_crashed_node() {
+    with_two_leaders(Script::pause).simulate(0..1).assert_violated("one leader");
+    with_two_leaders(Script::crash).simulate(0..1).assert_holds();
+    let cluster = pair().script(async |script| {
+        ask("a").await.and(ask_at("s2", "b").await).unwrap();
+        script.crash("s1");
+    });
+    let cluster = cluster.invariant::<String>("s1 has a", |values| values["s1"] == "a");
+    cluster.simulate(0..1).assert_violated("s1 has a");
+}
+
+#[test]
+fn an_invariant_without_values_is_vacuous() {
+    let cluster = pair().script(async |_| drop(ask("").await));
+    let report = cluster.invariant::<String>("never", |_| false).simulate(0..1);
+    assert!(matches!(report.verdict(), Verdict::Vacuous { .. }), "{report}");
+}
+
+#[test]
+#[should_panic = "can't read the value of s1"]
+fn a_value_of_another_type_fails_the_test() {
+    with_two_leaders(Script::crash).invariant::<u8>("any", |_| true).simulate(0..1).assert_holds();
+}

@@ -1,0 +1,18 @@
+//! A condition on the latest values that the nodes of a cluster have published.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+/// Says whether the values, by the names of their nodes, satisfy an invariant. Fails if one has the
+/// wrong type.
+pub type Condition = dyn Fn(&BTreeMap<&str, &Value>) -> Result<bool, String> + Send + Sync;
+
+/// An invariant of a `#[test]`. It is a closure, so no trace stores it.
+#[derive(Clone)]
+pub struct Invariant {
+    /// The name of the property.
+    pub name: String,
+    pub holds: Arc<Condition>,
+}

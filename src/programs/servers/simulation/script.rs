@@ -1,0 +1,133 @@
+//! The script of a test: a closure that runs once, and begins and ends faults by itself.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::life::Transition;
+use super::{Pending, Progress, Simulation, Stop};
+use crate::harness::time;
+use crate::harness::verdict::Outcome;
+use crate::servers::closures::Action;
+use crate::servers::faults::Fault;
+use crate::servers::run::Event;
+use crate::servers::targets::{self, Link};
+
+impl Simulation<'_> {
+    /// Schedules the start of the script's `node` for the beginning of the load.
+    pub(super) fn schedule_script(&mut self, node: usize) {
+        self.machines[node].life.change(Transition::Schedule);
+        self.schedule(self.run.origin, Pending::Start { node });
+        // A shrunk load must not make the script seem to hang.
+        let load = self.plan.duration.max(time::from_seconds(self.test.settings.time_limit));
+        self.schedule(self.run.origin + load, Pending::ScriptTimeout { node, is_last: false });
+    }
+
+    pub(super) fn is_script_running(&self) -> bool {
+        self.cluster.script().is_some_and(|node| {
+            let life = &self.machines[node].life;
+            life.is_scheduled() && !life.has_left()
+        })
+    }
+
+    /// Gives a script that outlasts the load as long as a step would have, and then ends the run.
+    pub(super) fn check_script(&mut self, node: usize, is_last: bool) -> Progress {
+        if !self.is_script_running() {
+            return Ok(());
+        } else if is_last {
+            return Err(self.hang(node, None));
+        }
+        let recovered = self.now.max(self.end_of_backoff().unwrap_or(0)) + self.cluster.recovery;
+        let deadline = recovered + self.cluster.step_timeout;
+        self.schedule(deadline, Pending::ScriptTimeout { node, is_last: true });
+        Ok(())
+    }
+
+    /// Carries out an action of the script.
+    pub(super) fn act(&mut self, action: &Action) -> Progress {
+        let fault = match action {
+            Action::Partition(sides) => Fault::Partition(self.links_between(sides)?),
+            Action::Crash(name) => Fault::Crash(self.target_named(name)?),
+            Action::Pause(name) => Fault::Pause(self.target_named(name)?),
+            Action::Stop(name) => match self.target_named(name)? {
+                node if self.cluster.servers().contains(&node) => Fault::Stop(node),
+                _ => return Err(refusal(format!("only a server can be stopped, and not {name}"))),
+            },
+            Action::Heal => return self.end_scripted(&|it| matches!(it, Fault::Partition(_))),
+            Action::Start(name) => {
+                let node = self.target_named(name)?;
+                return self
+                    .end_scripted(&|it| [Fault::Crash(node), Fault::Stop(node)].contains(it));
+            }
+            Action::Resume(name) => {
+                let pause = Fault::Pause(self.target_named(name)?);
+                return self.end_scripted(&|it| *it == pause);
+            }
+        };
+        if self.scripted.iter().any(|(_, present)| *present == fault) {
+            return Ok(());
+        }
+        let index = self.next_unplanned_index;
+        self.next_unplanned_index += 1;
+        self.scripted.push((index, fault.clone()));
+        self.begin_fault(index, fault)
+    }
+
+    fn node_named(&self, name: &str) -> Result<usize, Stop> {
+        let names = (0..self.cluster.clients().end).map(|node| self.cluster.name_of(node));
+        targets::index_of(name, &Vec::from_iter(names)).map_err(refusal)
+    }
+
+    /// The node with this `name`, whose process the script wants to hit.
+    fn target_named(&self, name: &str) -> Result<usize, Stop> {
+        match self.node_named(name)? {
+            node if Some(node) == self.cluster.script() => {
+                Err(refusal("only a partition can hit the script itself".into()))
+            }
+            node if self.cluster.nodes[node].joins_at().is_some()
+                && !self.machines[node].life.is_scheduled() =>
+            {
+                Err(refusal(format!("{name} has not joined yet")))
+            }
+            node => Ok(node),
+        }
+    }
+
+    fn links_between(&self, [one, other]: &[Vec<String>; 2]) -> Result<BTreeSet<Link>, Stop> {
+        if one.is_empty() || other.is_empty() || one.iter().any(|name| other.contains(name)) {
+            return Err(refusal("a partition needs two sides with different nodes".into()));
+        }
+        let mut links = BTreeSet::new();
+        for (from, to) in one.iter().flat_map(|from| other.iter().map(move |to| (from, to))) {
+            let (from, to) = (self.node_named(from)?, self.node_named(to)?);
+            links.extend([[from, to], [to, from]]);
+        }
+        Ok(links)
+    }
+
+    /// Ends those faults of the script for which `ends` holds.
+    fn end_scripted(&mut self, ends: &dyn Fn(&Fault) -> bool) -> Progress {
+        let ended = Vec::from_iter(self.scripted.extract_if(.., |(_, fault)| ends(fault)));
+        ended.into_iter().try_for_each(|(index, _)| self.end_fault(index))
+    }
+
+    /// Notes that the script has returned, and ends the faults that it has left. Without another
+    /// client, its return is the run's only call.
+    pub(super) fn end_script(&mut self, node: usize) -> Progress {
+        self.machines[node].life.change(Transition::Leave);
+        self.calm = self.calm.max(self.now);
+        self.record(Event::ScriptEnds);
+        self.end_scripted(&|_| true)?;
+        if self.cluster.clients().len() == 1 {
+            self.invoke(node, 1, json!({ "f": "script", "final": true }));
+            self.complete(self.run.calls.len() - 1, Outcome::Ok, json!({}));
+            self.note_success(node, 0);
+        }
+        self.let_servers_settle();
+        Ok(())
+    }
+}
+
+fn refusal(reason: String) -> Stop {
+    Stop::Unusable(format!("`script`: {reason}"))
+}
