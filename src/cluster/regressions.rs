@@ -10,6 +10,7 @@ use seedbed_libtest::commands::quoted_path;
 use seedbed_libtest::listed_tests;
 use seedbed_libtest::manifest::{Manifest, is_named};
 use seedbed_libtest::package::{Package, default_corpus, is_locked};
+use seedbed_programs::harness::long_faults;
 use seedbed_programs::harness::store::{Saved, Store, write};
 use seedbed_programs::harness::test::Test as _;
 use seedbed_programs::servers::schedules::Share;
@@ -173,6 +174,11 @@ pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result
         "its clients get other calls".to_owned()
     } else if let Some(kind) = kinds.find(|kind| !test.settings().nemesis.contains(kind)) {
         format!("it needs the fault {}", kind.name(new.front_end))
+    } else if saved.test.settings().long_faults
+        && !test.settings().long_faults
+        && long_faults::longest(&saved.trace.plan.faults).is_some()
+    {
+        "it needs `long_faults(true)`".to_owned()
     } else if new.may_stay_down < old.may_stay_down.min(endless.count()) {
         format!("it needs `may_stay_down({})`", old.may_stay_down)
     } else if let Some(node) = hit.find(|node| !new.targets.nodes.contains(node)) {

@@ -294,11 +294,10 @@ impl Simulation {
     pub fn replay_related(&self) -> Result<Option<Finding>, String> {
         for path in &self.related {
             let Some(Ok(saved)) = Saved::<Test>::read(path) else { continue };
-            // A cluster that tolerates fewer or shorter faults need not survive those of another.
-            let [old, new] = [&saved.test, &self.test].map(Test::settings);
-            let is_as_harsh =
-                old.nemesis_targets == new.nemesis_targets && (new.long_faults || !old.long_faults);
-            if is_as_harsh && regressions::check_fit(&self.test, &saved, path).is_ok() {
+            // A cluster that tolerates fewer faults at once need not survive those of another.
+            let has_same_targets =
+                saved.test.settings().nemesis_targets == self.test.settings().nemesis_targets;
+            if has_same_targets && regressions::check_fit(&self.test, &saved, path).is_ok() {
                 let trace = self.search(&saved, self.schedules_for(&saved)?)?;
                 if trace.property().is_some() {
                     return Ok(Some(self.finding(trace, Vec::new(), Source::Kept(path.clone()))));

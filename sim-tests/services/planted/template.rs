@@ -28,6 +28,9 @@ fn its_bug_is_found_and_kept_and_its_fix_holds() {
         !has_passed && output.contains("gives the balance") && output.contains("kept: "),
         "{output}"
     );
+    let requests =
+        Vec::from_iter(output.lines().filter_map(|line| Some(line.split_once(": POST ")?.1)));
+    assert!(requests.windows(2).any(|it| it[0] == it[1]), "no deposit is listed twice:\n{output}");
 
     let path = folder.join("src/lib.rs");
     let original = fs::read_to_string(&path).unwrap();

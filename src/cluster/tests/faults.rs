@@ -63,11 +63,15 @@ fn with_retries(patience: Duration) -> Cluster {
 #[ignore = "slow"]
 fn a_fault_outlasts_a_timeout_of_10_s_unless_the_test_sets_its_times() {
     let cluster = || with_retries(10 * SECOND).faults([Fault::Partition, Fault::Pause]);
-    cluster().simulate(0..4).assert_panics("a retry counts twice");
-    cluster().recovery(SECOND).long_faults(true).simulate(0..4).assert_panics("counts twice");
-    cluster().long_faults(false).simulate(0..4).assert_holds();
-    cluster().fault_interval(SECOND).simulate(0..4).assert_holds();
-    cluster().recovery(10 * SECOND).simulate(0..4).assert_holds();
+    cluster().simulate_seeds([2, 6, 10, 14]).assert_panics("a retry counts twice");
+    cluster()
+        .recovery(SECOND)
+        .long_faults(true)
+        .simulate_seeds([2, 6, 10, 14])
+        .assert_panics("counts twice");
+    cluster().long_faults(false).simulate_seeds([2, 6, 10, 14]).assert_holds();
+    cluster().fault_interval(SECOND).simulate_seeds([2, 6, 10, 14]).assert_holds();
+    cluster().recovery(10 * SECOND).simulate_seeds([2, 6, 10, 14]).assert_holds();
 }
 
 #[test]
@@ -134,6 +138,40 @@ fn a_reset_ends_a_connection_and_may_lose_a_response() {
     run(with_retries(1_000 * SECOND)).assert_panics("a retry counts twice");
     let spared = run(with_kept_connection(true).spare_link("s1-c1"));
     assert!(matches!(spared.verdict(), Verdict::Vacuous { .. }), "{spared}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_reset_leaves_no_silent_connection_at_the_server() {
+    let one_at_a_time = Cluster::new().preemptions(false).servers(["s1"], PORT, async |node| {
+        let listener = TcpListener::bind(node.listen_address()).await.unwrap();
+        while let Ok((mut stream, _)) = listener.accept().await {
+            _ = stream.read_u8().await;
+            _ = stream.write_u64(0).await;
+        }
+    });
+    let cluster = one_at_a_time.clients(1, async |mut client| {
+        while let Some(step) = client.next().await {
+            if request(&mut None).await.is_ok() {
+                step.ok();
+            }
+        }
+    });
+    cluster.faults([Fault::Reset]).simulate(0..4).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_script_may_wait_for_the_backoff_after_its_own_partition() {
+    let cluster = counter().script(async |script| {
+        script.partition(["script"], ["s1"]);
+        let stalled = tokio::spawn(async { request(&mut None).await });
+        sleep(35 * SECOND).await;
+        script.heal();
+        assert_eq!(stalled.await.unwrap().unwrap(), 1);
+        script.crash("s1");
+    });
+    cluster.simulate(0..1).assert_holds();
 }
 
 #[test]

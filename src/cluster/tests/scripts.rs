@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
-use seedbed_cluster::{Cluster, Node, Script, Verdict, property};
+use seedbed_cluster::{Cluster, CustomFault, Node, Script, Verdict, property};
 use tokio::time::sleep;
 
 use crate::service::{PORT, ask, ask_at, serve, short};
@@ -86,6 +86,18 @@ fn a_script_fails_as_a_client_does() {
     cluster.simulate(0..1).assert_violated(property::CLIENTS_EXIT_WITH_0);
     let idle = pair().blocking_script(|_| ()).simulate(0..1);
     assert!(matches!(idle.verdict(), Verdict::Vacuous { .. }), "{idle}");
+}
+
+#[test]
+fn a_fault_of_the_script_is_no_evidence_of_a_random_one() {
+    let cluster =
+        pair().custom_fault(CustomFault::command("never", "false")).script(async |script| {
+            script.stop("s2");
+            sleep(2 * SECOND).await;
+            ask("").await.unwrap();
+        });
+    let report = cluster.simulate(0..1);
+    assert!(matches!(report.verdict(), Verdict::Vacuous { .. }), "{report}");
 }
 
 #[test]

@@ -61,6 +61,12 @@ pub fn prolong_one<F>(
     Period(start..start + inserted)
 }
 
+/// The length of the longest of `faults` that ends, if that is long. It counts up to 2 minutes.
+pub fn longest<F>(faults: &[PlannedFault<F>]) -> Option<Time> {
+    let longest = faults.iter().filter_map(|it| Some(it.end? - it.begin)).max()?;
+    (longest >= *LENGTHS.start()).then(|| longest.min(*LENGTHS.end()))
+}
+
 /// The time of the call that follows one at `time`, usually after `gap`. The `inserted` period has
 /// few calls, so that it is cheap.
 pub fn next_call(Period(inserted): &Period, time: Time, gap: Time) -> Time {

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_supervisor::local::{Tracer, with_tracer};
 
 use crate::harness::aim::Aimer;
+use crate::harness::long_faults;
 use crate::harness::nemesis::Fault;
 use crate::harness::queue::EventQueue;
 use crate::harness::settings::{Nemesis, Settings};
@@ -308,7 +309,11 @@ impl Simulation<'_> {
             Phase::Setup if self.nodes.iter().all(Node::is_ready) => self.begin_load(),
             Phase::Drain if are_clients_idle() && self.settings.workload.has_final_phase() => {
                 self.phase = Phase::Recovery;
-                self.queue.schedule(self.now + RECOVERY, Pending::FinalPhase);
+                // A node that doubles its waits may wait for as long again as a fault has lasted.
+                let backoff =
+                    long_faults::longest(&self.plan.faults).filter(|_| self.settings.long_faults);
+                self.queue
+                    .schedule(self.now + backoff.unwrap_or(0) + RECOVERY, Pending::FinalPhase);
             }
             Phase::Drain | Phase::Final { .. } if are_clients_idle() => {
                 if !self.awaits_answers() {

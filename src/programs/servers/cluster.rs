@@ -335,6 +335,11 @@ impl Cluster {
         self.nodes.iter().position(|node| matches!(node.role, Role::Script))
     }
 
+    /// Whether the script is the only client.
+    pub fn has_only_script(&self) -> bool {
+        self.script().is_some() && self.clients().len() == 1
+    }
+
     /// Whether any client chooses its own calls, and prints its history.
     pub fn has_own_histories(&self) -> bool {
         self.nodes.iter().any(|node| matches!(node.role, Role::ClientWithHistory))

@@ -1,6 +1,7 @@
 //! A condition on the latest values that the nodes of a cluster have published.
 
 use std::collections::BTreeMap;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -16,3 +17,7 @@ pub struct Invariant {
     pub name: String,
     pub holds: Arc<Condition>,
 }
+
+// An invariant keeps no state, so a panic can leave none broken.
+impl UnwindSafe for Invariant {}
+impl RefUnwindSafe for Invariant {}

@@ -173,7 +173,7 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
 }
 
 /// The items for the traffic of the selected nodes. Without `--full`, these are the last events up
-/// to the violation, and only those of clients if there are too many.
+/// to the violation, and those of clients take precedence.
 fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<Item> {
     let Capture { mut events, is_partial } = trace.run.traffic.capture();
     events.retain(|event| selection.node.is_none_or(|node| event.link.contains(&node)));
@@ -182,7 +182,12 @@ fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Ve
     events.retain(|event| selection.full || end.is_none_or(|end| event.time <= end));
     let (first, count) = (events.first().map(|event| (event.time, event.after)), events.len());
     if !selection.full && count > TRAFFIC_MAX {
-        events.retain(|event| event.link.iter().any(|node| cluster.clients().contains(node)));
+        let mut excess = count - TRAFFIC_MAX;
+        events.retain(|event| {
+            let is_kept = excess == 0 || event.link.iter().any(|it| cluster.clients().contains(it));
+            excess -= usize::from(!is_kept);
+            is_kept
+        });
         events.drain(..events.len().saturating_sub(TRAFFIC_MAX));
     }
     let note = match count - events.len() {

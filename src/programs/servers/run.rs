@@ -14,6 +14,7 @@ use super::cluster::{Cluster, Role};
 use super::faults::Fault;
 use super::traffic::Traffic;
 use crate::harness::aim::Hit;
+use crate::harness::long_faults::LENGTHS;
 use crate::harness::points::RunPoints;
 use crate::harness::stacks::Stacks;
 use crate::harness::time::Time;
@@ -169,6 +170,9 @@ pub struct Run {
     /// The network faults that have hit a packet, and the user's faults that have had an effect.
     /// Each is given by the position of the timestamp at which it begins.
     pub hits: BTreeSet<u64>,
+    /// The positions at which the faults of the script begin.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub scripted: BTreeSet<u64>,
     /// The first client with its own history that had not exited when the run ended.
     pub unfinished: Option<usize>,
     /// A client with its own history whose last calls fail, but perhaps only because a server has
@@ -309,7 +313,7 @@ impl Call {
 impl Run {
     /// The faults whose effects a call could show. Such a fault has hit a node or a packet, and a
     /// call has succeeded that began after the fault did, or after the restart if the fault kills a
-    /// node that restarts.
+    /// node that restarts. The faults of the script are left out.
     pub fn tested_faults(&self) -> Vec<&Fault> {
         let successes = self.calls.iter().filter(|call| call.has_succeeded());
         let last_success = successes.map(|call| call.invoked.position).max().unwrap_or(0);
@@ -319,7 +323,8 @@ impl Run {
                 self.end_of_fault(index).filter(|_| fault.kills()).unwrap_or(begin.timestamp);
             let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
             let has_hit = !may_miss || self.hits.contains(&begin.timestamp.position);
-            (has_hit && since.position < last_success).then_some(fault)
+            let is_random = !self.scripted.contains(&begin.timestamp.position);
+            (is_random && has_hit && since.position < last_success).then_some(fault)
         });
         tested.collect()
     }
@@ -386,16 +391,33 @@ impl Run {
     /// that event begins no fault.
     pub fn end_of_fault(&self, index: usize) -> Option<Timestamp> {
         let Event::FaultBegins(fault) = &self.events[index].event else { return None };
-        let is_end =
-            |it: &&TimedEvent| matches!(&it.event, Event::FaultEnds(ended) if ended == fault);
+        // A fault of the script may overlap an equal random one.
+        let mut present = 0;
+        let is_end = |timed: &&TimedEvent| {
+            present += i32::from(matches!(&timed.event, Event::FaultBegins(it) if it == fault));
+            present -= i32::from(matches!(&timed.event, Event::FaultEnds(it) if it == fault));
+            present == 0
+        };
         self.events[index..].iter().find(is_end).map(|end| end.timestamp)
     }
 
     /// The periods of the faults that have ended.
-    pub fn ended_faults(&self) -> impl Iterator<Item = Range<Time>> {
+    fn ended_faults(&self) -> impl Iterator<Item = Range<Time>> {
         self.events.iter().enumerate().filter_map(|(index, TimedEvent { timestamp, .. })| {
             Some(timestamp.time..self.end_of_fault(index)?.time)
         })
+    }
+
+    /// The periods of the long faults that have ended.
+    pub fn long_faults(&self) -> impl Iterator<Item = Range<Time>> {
+        self.ended_faults().filter(|it| it.end - it.start >= *LENGTHS.start())
+    }
+
+    /// The length of the longest fault after which a call has succeeded, or else 0.
+    pub fn longest_fault(&self) -> Time {
+        let last = self.calls.iter().rfind(|call| call.has_succeeded()).map(Call::last_time);
+        let followed = self.ended_faults().filter(|it| Some(it.end) <= last);
+        followed.map(|it| it.end - it.start).max().unwrap_or(0)
     }
 
     /// The nodes that a fault keeps down at the end of the run, each with the time of that fault.

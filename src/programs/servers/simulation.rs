@@ -139,10 +139,9 @@ enum Pending {
     Script {
         action: Action,
     },
-    /// The load is over for the script, or all its time if this timeout `is_last`.
+    /// The time may be over in which the script had to return.
     ScriptTimeout {
         node: usize,
-        is_last: bool,
     },
     /// A client goes on with its backlog.
     Continue {
@@ -212,6 +211,8 @@ struct Simulation<'a> {
     recovery: Time,
     /// The time from which the recovery and the timeouts of readiness count at the earliest.
     calm: Time,
+    /// The last restart of a server that has stopped only after its fault had ended.
+    late_restart: Option<Time>,
     /// When the last server that a fault has restarted has got ready.
     end_of_restarts: Time,
     final_calls: FinalCalls,
@@ -252,8 +253,9 @@ pub fn execute(test: &Test, commands: &Commands, plan: &Plan) -> Result<Executio
     let mut outage = outages.iter().find(|outage| outage.was_served);
     // A client that was never served may be wrong itself. A run without load and faults tells.
     if outage.is_none() && !execution.run.unserved.is_empty() && !outages.is_empty() {
-        let (control, _) =
-            simulate(test, commands, &plan.without_load(plan.seed.wrapping_add(1)), 0)?;
+        let mut calm = plan.without_load(plan.seed.wrapping_add(1));
+        calm.clients.retain(|client| Some(*client) != test.cluster.script());
+        let (control, _) = simulate(test, commands, &calm, 0)?;
         execution.work += control.work;
         let is_served = |outage: &&Outage| {
             let failed = &execution.run.calls[outage.call];
@@ -343,6 +345,7 @@ impl<'a> Simulation<'a> {
             logged_leader: None,
             recovery: test.cluster.recovery,
             calm: 0,
+            late_restart: None,
             end_of_restarts: 0,
             final_calls: FinalCalls::default(),
             phase: Phase::Startup,
@@ -414,7 +417,7 @@ impl<'a> Simulation<'a> {
             Pending::FaultBegins { index } => self.begin_planned_fault(index)?,
             Pending::FaultEnds { index } => self.end_fault(index)?,
             Pending::Script { action } => self.act(&action)?,
-            Pending::ScriptTimeout { node, is_last } => self.check_script(node, is_last)?,
+            Pending::ScriptTimeout { node } => self.check_script(node)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
             Pending::UndoRetry { task } => self.retry_undo(task)?,

@@ -129,12 +129,15 @@ pub struct Statistics {
     /// The nodes that a fault has kept down to the end, in the runs with a verdict.
     #[serde(default)]
     stayed_down: ByNode,
-    /// The length of the longest fault that has ended, in the runs that hold.
+    /// The length of the longest fault after which a call has succeeded, in the runs that hold.
     #[serde(default)]
     longest_fault: Time,
     /// The number of runs at whose end all servers are up. An older shard has not counted these.
     #[serde(default)]
     runs_with_all_servers: u64,
+    /// The number of faults that the script has begun.
+    #[serde(default)]
+    scripted: u64,
     /// The number of faults for which the leader was found.
     #[serde(default)]
     aimed: u64,
@@ -158,6 +161,7 @@ impl totals::Statistics for Statistics {
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
+        add(&mut self.scripted, next.scripted);
         self.exited.add(next.exited);
         self.left.add(next.left);
         self.upgraded.add(next.upgraded);
@@ -230,6 +234,7 @@ impl Summarize for Test {
             unstopped: of_run(&mut run.unstopped.iter().copied()),
             unflushed: of_run(&mut run.unflushed.iter().copied()),
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
+            scripted: run.scripted.len() as u64,
             runs_with_recovery: 1,
             runs_with_all_servers: run.down.is_empty().into(),
             ..Statistics::default()
@@ -247,8 +252,7 @@ impl Summarize for Test {
         if *verdict == Verdict::Holds {
             let upgrades =
                 events().filter(|it| matches!(it, Event::Restart { is_upgrade: true, .. }));
-            totals.statistics.longest_fault =
-                run.ended_faults().map(|it| it.end - it.start).max().unwrap_or(0);
+            totals.statistics.longest_fault = run.longest_fault();
             totals.statistics.upgraded = of_run(&mut upgrades.flat_map(Event::nodes));
             totals.statistics.stayed_down = of_run(&mut run.killed_for_good().into_keys());
         }
@@ -404,7 +408,8 @@ impl Summarize for Test {
     }
 
     fn statistics(Summary { totals, settings, .. }: &Summary) -> Vec<String> {
-        let Statistics { unsynced, undone, packets, aimed, preemptions, .. } = totals.statistics;
+        let Statistics { unsynced, undone, packets, aimed, scripted, preemptions, .. } =
+            totals.statistics;
         let mut lines = Vec::new();
         for (name, Outcomes { ok, fail, info }) in &totals.calls {
             lines.push(format!("{name}: {ok} ok, {fail} fail, {info} info"));
@@ -414,7 +419,8 @@ impl Summarize for Test {
             format!("{count} {}", kind.map_or(key.clone(), |it| it.name(settings.front_end)))
         });
         let at_leader = (aimed > 0).then(|| format!("{aimed} aimed at the leader"));
-        let faults = Vec::from_iter(faults.chain(at_leader));
+        let of_script = (scripted > 0).then(|| format!("{scripted} of the script"));
+        let faults = Vec::from_iter(faults.chain(at_leader).chain(of_script));
         lines.extend((!faults.is_empty()).then(|| format!("faults: {}", faults.join(", "))));
         if let longest @ 1.. = totals.statistics.longest_fault {
             let are_all_back = totals.statistics.runs_with_all_servers == totals.runs();

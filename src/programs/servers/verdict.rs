@@ -127,6 +127,10 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::AssertionNeverHolds, reason));
     }
     let is_node_fault = |it: &TimedEvent| match &it.event {
+        // The script may have returned before the first random fault.
+        _ if test.cluster.has_only_script() || run.scripted.contains(&it.timestamp.position) => {
+            false
+        }
         Event::FaultBegins(Fault::Command { .. }) => run.hits.contains(&it.timestamp.position),
         Event::FaultBegins(fault) => fault.links().is_none(),
         _ => false,
@@ -156,7 +160,7 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     // The judge of an object's history has its own rules of evidence.
-    let has_only_invariants = test.workload.is_none() && !test.invariants.is_empty();
+    let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
     if run.are_servers_unheard && test.cluster.object.is_none() && !has_only_invariants {
         let reason = "calls succeed, but no server has answered a client since its last start";
         return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));

@@ -72,6 +72,21 @@ fn a_server_that_only_serves_reads_is_a_violation() {
         let folder = with_file(&format!("each-takes-writes = true{}", store(object)));
         assert!(!folder.expect(test, 0, "no violation").contains("last writes"));
     }
+    // c2 claims that its final writes have succeeded, and then reads those of c1.
+    let script = r#"
+        while read -r call; do
+            case $1$call in
+                c2*add*final* | c2*write*final*) echo '{"type": "ok"}' ;;
+                *) echo "$call" | ${0%client}self cluster-node client s1 ;;
+            esac
+        done"#;
+    for object in ["register", "counter"] {
+        let text =
+            store(object).replace("./self cluster-node client s1", "sh {here}/client {name}");
+        let folder = with_file(&format!("each-takes-writes = true\nstep-timeout = 3{text}"));
+        folder.write("client", script);
+        folder.expect(&format!("{test} --rate 5 --repeat 1"), 1, "has lost that");
+    }
 }
 
 fn a_server_that_refuses_only_cas_or_dequeue_is_a_violation() {

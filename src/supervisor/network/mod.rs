@@ -85,11 +85,13 @@ impl Interface {
         times.max().map(Time::unsigned_nanos)
     }
 
-    /// For each established connection, a packet for this machine that would reset it.
+    /// For each connection whose SYN was answered, a packet for this machine that would reset it.
     pub fn forged_resets(&self) -> Vec<Packet> {
         let stack = self.stack();
         let all = stack.sockets.values().filter_map(|socket| socket.connection());
-        all.filter(|it| it.state == State::Established).map(Connection::forged_reset).collect()
+        all.filter(|it| matches!(it.state, State::SynReceived | State::Established))
+            .map(Connection::forged_reset)
+            .collect()
     }
 
     /// Whether the readiness of one of the program's sockets has changed, so that the program

@@ -1,12 +1,11 @@
 //! The time that TCP and other exponential backoffs need after a long fault.
 
 use super::Simulation;
-use crate::harness::long_faults::LENGTHS;
 use crate::harness::time::{NANOSECONDS, SECOND, Time};
 use crate::servers::revision::Revision;
 
 /// The longest wait of a backoff, which is that of TCP on Linux.
-const BACKOFF_MAX: Time = 120 * SECOND;
+pub const BACKOFF_MAX: Time = 120 * SECOND;
 
 impl Simulation<'_> {
     /// The time by which all that a long fault has stalled is tried again; `None` if the run has no
@@ -18,7 +17,7 @@ impl Simulation<'_> {
         {
             return None;
         }
-        let long = self.run.ended_faults().filter(|it| it.end - it.start >= *LENGTHS.start());
+        let long = self.run.long_faults();
         // A backoff that doubles its waits may wait for as long again as it has waited so far.
         let doubled = long.map(|it| it.end + BACKOFF_MAX.min(it.end - it.start)).max()?;
         // TCP's waits also add up over several faults.

@@ -237,9 +237,18 @@ impl Simulation<'_> {
     fn shows_final_write(&self, read: &Call) -> bool {
         let (earlier, closing) = self.run.calls.split_at(self.run.closing_calls(self.cluster));
         let earlier = earlier.iter().rev().filter(|call| call.client == read.client);
-        let earlier = earlier.filter_map(Call::result).next().unwrap_or(&Value::Null);
+        // If the clients write in turn, the read of the previous one has the state before.
+        let is_in_turn = self.cluster.each_takes_writes;
+        let of_others = closing
+            .iter()
+            .rev()
+            .filter(|it| is_in_turn && it.is_read() && it.client != read.client);
+        let earlier =
+            of_others.chain(earlier).filter_map(Call::result).next().unwrap_or(&Value::Null);
         self.test.workload.as_ref().zip(read.result()).is_some_and(|(workload, result)| {
-            let counts = |call: &Call| call.client == read.client || !workload.keeps_all_writes();
+            let counts = |call: &Call| {
+                call.client == read.client || !is_in_turn && !workload.keeps_all_writes()
+            };
             let mut writes = closing.iter().filter(|call| call.writes() && counts(call));
             writes.any(|write| workload.shows_write(result, &write.request["value"], earlier))
         })

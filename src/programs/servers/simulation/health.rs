@@ -85,7 +85,8 @@ impl Simulation<'_> {
             self.end_boot(node);
             // A server that exits again and again gains no time by that.
             if self.test.revision >= Revision::LongFaults
-                && self.run.end_of_faults() >= Some(self.machines[node].started)
+                && self.run.end_of_faults().max(self.late_restart)
+                    >= Some(self.machines[node].started)
             {
                 self.end_of_restarts = self.now;
             }
@@ -260,10 +261,7 @@ impl Simulation<'_> {
     fn note_stop(&mut self, node: usize) {
         let timeout = self.machines[node].ready_timeout.take();
         self.queue.cancel(timeout);
-        let is_present = self
-            .faults
-            .iter()
-            .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } | Fault::Stop(hit) if hit == node));
+        let is_present = self.is_kept_stopped(node);
         self.machines[node].may_stop_until = None;
         self.require_undos(node);
         if self.are_undos_given_up() && self.awaits_undo(node) {
@@ -272,8 +270,15 @@ impl Simulation<'_> {
             self.machines[node].life.change(Transition::Stop);
         } else {
             self.await_readiness(node);
+            self.late_restart = Some(self.now + RESTART_DELAY);
             self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
         }
+    }
+
+    /// Whether a fault of the user is present at `node`, and so keeps it down once it has stopped.
+    pub(super) fn is_kept_stopped(&self, node: usize) -> bool {
+        let is_of_user = |fault: &Fault| matches!(fault, Fault::Command { .. } | Fault::Stop(_));
+        self.faults.iter().any(|(_, fault)| is_of_user(fault) && fault.nodes().contains(&node))
     }
 
     /// What the supervisor has recently denied `node`. What it denied before the node last got

@@ -135,7 +135,9 @@ impl Simulation<'_> {
             Fault::Command { index, node } => {
                 self.end_user_fault(node, self.cluster.tasks.faults[index].undo.get(node))?
             }
-            Fault::Stop(node) => self.end_user_fault(node, None).and_then(|()| self.start(node))?,
+            Fault::Stop(node) if !self.is_kept_stopped(node) => {
+                self.end_user_fault(node, None).and_then(|()| self.start(node))?
+            }
             _ => {}
         }
         Ok(())

@@ -165,9 +165,14 @@ impl Simulation<'_> {
         self.run.traffic.add(Sent { time, after, link, packet: packet.clone(), fate });
     }
 
-    /// Notes that the latest fault of this `kind` has had an effect.
+    /// Notes that the latest random fault of this `kind` has had an effect.
     fn note_hit(&mut self, kind: Nemesis) {
-        let mut events = self.run.events.iter().rev();
+        let mut events = self
+            .run
+            .events
+            .iter()
+            .rev()
+            .filter(|it| !self.run.scripted.contains(&it.timestamp.position));
         let begin =
             events.find(|it| matches!(&it.event, Event::FaultBegins(it) if it.kind() == kind));
         self.run.hits.extend(begin.map(|begin| begin.timestamp.position));
@@ -199,7 +204,9 @@ impl Simulation<'_> {
         let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
         let is_lost = arrivals.is_empty() || self.machines[node].interface.is_none();
         self.capture(link, packet, if is_lost { Fate::IsLost } else { Fate::Arrives });
-        hit.into_iter().for_each(|kind| self.note_hit(kind));
+        let is_by_script =
+            self.scripted.iter().filter_map(|(_, it)| it.links()).any(|it| it.contains(&link));
+        hit.filter(|_| !is_by_script).into_iter().for_each(|kind| self.note_hit(kind));
         if hit == Some(Nemesis::Reset) {
             let ends = [packet.from, packet.to];
             self.reset_connections(&[link].into(), &|it| {

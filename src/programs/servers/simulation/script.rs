@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
+use super::backoff::BACKOFF_MAX;
 use super::life::Transition;
 use super::{Pending, Progress, Simulation, Stop};
-use crate::harness::time;
+use crate::harness::time::{self, Time};
 use crate::harness::verdict::Outcome;
 use crate::servers::closures::Action;
 use crate::servers::faults::Fault;
@@ -18,9 +19,16 @@ impl Simulation<'_> {
     pub(super) fn schedule_script(&mut self, node: usize) {
         self.machines[node].life.change(Transition::Schedule);
         self.schedule(self.run.origin, Pending::Start { node });
+        self.schedule(self.deadline_of_script(0), Pending::ScriptTimeout { node });
+    }
+
+    /// The time by which the script must have returned, if all backoffs have ended at `calm`. It
+    /// gets as long after the load as a step does.
+    fn deadline_of_script(&self, calm: Time) -> Time {
         // A shrunk load must not make the script seem to hang.
         let load = self.plan.duration.max(time::from_seconds(self.test.settings.time_limit));
-        self.schedule(self.run.origin + load, Pending::ScriptTimeout { node, is_last: false });
+        let end = self.run.origin + load;
+        calm.clamp(end, end + 2 * BACKOFF_MAX) + self.cluster.recovery + self.cluster.step_timeout
     }
 
     pub(super) fn is_script_running(&self) -> bool {
@@ -30,16 +38,15 @@ impl Simulation<'_> {
         })
     }
 
-    /// Gives a script that outlasts the load as long as a step would have, and then ends the run.
-    pub(super) fn check_script(&mut self, node: usize, is_last: bool) -> Progress {
-        if !self.is_script_running() {
-            return Ok(());
-        } else if is_last {
-            return Err(self.hang(node, None));
+    /// Ends the run if the script is late, even after the backoffs that long faults have caused.
+    pub(super) fn check_script(&mut self, node: usize) -> Progress {
+        if self.is_script_running() {
+            let deadline = self.deadline_of_script(self.end_of_backoff().unwrap_or(0));
+            if deadline <= self.now {
+                return Err(self.hang(node, None));
+            }
+            self.schedule(deadline, Pending::ScriptTimeout { node });
         }
-        let recovered = self.now.max(self.end_of_backoff().unwrap_or(0)) + self.cluster.recovery;
-        let deadline = recovered + self.cluster.step_timeout;
-        self.schedule(deadline, Pending::ScriptTimeout { node, is_last: true });
         Ok(())
     }
 
@@ -70,6 +77,7 @@ impl Simulation<'_> {
         let index = self.next_unplanned_index;
         self.next_unplanned_index += 1;
         self.scripted.push((index, fault.clone()));
+        self.run.scripted.insert(self.positions + 1);
         self.begin_fault(index, fault)
     }
 
@@ -118,7 +126,7 @@ impl Simulation<'_> {
         self.calm = self.calm.max(self.now);
         self.record(Event::ScriptEnds);
         self.end_scripted(&|_| true)?;
-        if self.cluster.clients().len() == 1 {
+        if self.cluster.has_only_script() {
             self.invoke(node, 1, json!({ "f": "script", "final": true }));
             self.complete(self.run.calls.len() - 1, Outcome::Ok, json!({}));
             self.note_success(node, 0);
