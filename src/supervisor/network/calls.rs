@@ -4,23 +4,23 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::connection::{Connection, State};
-use super::options::Options;
-use super::packet::{Error, Packet, Payload};
+use super::options::{Options, SendOptions};
+use super::packet::{Error, IpHeader};
 use super::socket::{Datagram, Family, Mailbox, Owner, Role, Socket, SocketId};
 use super::stack::{DATAGRAM_OVERHEAD, Stack, ipv6_of};
 
-pub(crate) const DATAGRAM_MAX: usize = 65_507;
-/// The number of packets waiting for the network at which further datagrams are dropped, as by a
-/// network device of Linux.
-const QUEUE_MAX: usize = 1000;
 const BACKLOG_MAX: usize = 4096;
 
 /// The result of a read from a socket.
+#[derive(Default)]
 pub(crate) struct Received {
     /// The bytes that were read. A datagram is whole, even if the read asked for less.
     pub bytes: Vec<u8>,
     /// The source and the destination of a datagram.
     pub ends: Option<[SocketAddr; 2]>,
+    pub header: IpHeader,
+    /// The size of each datagram but the last, if `bytes` has several.
+    pub segment_size: Option<u16>,
 }
 
 /// Whether the socket `bound` keeps the socket `new` from being bound to the same address.
@@ -129,23 +129,32 @@ impl Stack {
         Ok(accepted)
     }
 
+    /// This machine's address on the route to `to`.
+    pub(super) fn source_for(&self, to: IpAddr) -> IpAddr {
+        match (to, to.is_loopback() || to.is_unspecified()) {
+            (IpAddr::V4(_), true) => Ipv4Addr::LOCALHOST.into(),
+            (IpAddr::V4(_), false) => self.address.into(),
+            (IpAddr::V6(_), true) => Ipv6Addr::LOCALHOST.into(),
+            (IpAddr::V6(_), false) => ipv6_of(self.address).into(),
+        }
+    }
+
     /// The source and the destination of the packets that the socket `id` sends to `to`. An unbound
     /// UDP socket is bound first.
-    fn ends(&mut self, id: SocketId, mut to: SocketAddr) -> Result<[SocketAddr; 2], Error> {
-        let [loopback, own]: [IpAddr; 2] = match to {
-            SocketAddr::V4(_) => [Ipv4Addr::LOCALHOST.into(), self.address.into()],
-            SocketAddr::V6(_) => [Ipv6Addr::LOCALHOST.into(), ipv6_of(self.address).into()],
-        };
+    pub(super) fn ends(
+        &mut self,
+        id: SocketId,
+        mut to: SocketAddr,
+    ) -> Result<[SocketAddr; 2], Error> {
         if to.ip().is_unspecified() {
-            to.set_ip(loopback);
+            to.set_ip(self.source_for(to.ip()));
         }
         let mut from = match self.socket(id).bound {
             Some(bound) => bound,
             None if self.socket(id).is_datagram() => self.bind_if_unbound(id)?,
             None => SocketAddr::new(self.socket(id).family.any_address().ip(), self.free_port()?),
         };
-        let source =
-            SocketAddr::new(if to.ip().is_loopback() { loopback } else { own }, from.port());
+        let source = SocketAddr::new(self.source_for(to.ip()), from.port());
         if from.ip().is_unspecified() && self.socket(id).covers(from, source) {
             from = source;
         } else if from.is_ipv4() != to.is_ipv4() {
@@ -230,18 +239,11 @@ impl Stack {
         id: SocketId,
         bytes: &[u8],
         to: Option<SocketAddr>,
+        options: &SendOptions,
     ) -> Result<usize, Error> {
         let mut result = Err(Error::BrokenPipe);
         if self.socket(id).is_datagram() {
-            let to = to.or(self.socket(id).peer()).ok_or(Error::DestinationRequired)?;
-            if bytes.len() > DATAGRAM_MAX {
-                return Err(Error::MessageTooLong);
-            }
-            self.take_error(id).map_or(Ok(()), Err)?;
-            let [from, to] = self.ends(id, to)?;
-            if self.sent.len() < QUEUE_MAX {
-                self.output.push_back(Packet { from, to, payload: Payload::Udp(bytes.to_vec()) });
-            }
+            self.send_datagram(id, bytes, to, options)?;
             result = Ok(bytes.len());
         }
         self.change_connection(id, &mut |it, context| result = it.write(bytes, context));
@@ -265,7 +267,7 @@ impl Stack {
             }
         });
         self.route();
-        result.map(|bytes| Received { bytes, ends: None })
+        result.map(|bytes| Received { bytes, ..Received::default() })
     }
 
     fn read_datagram(&mut self, id: SocketId, peeks: bool) -> Result<Received, Error> {
@@ -279,10 +281,10 @@ impl Stack {
             }
         });
         match first {
-            Some(Datagram { ends, bytes }) => Ok(Received { bytes, ends: Some(ends) }),
-            None if self.socket(id).readiness().is_read_shut => {
-                Ok(Received { bytes: Vec::new(), ends: None })
+            Some(Datagram { ends, bytes, header, segment_size }) => {
+                Ok(Received { bytes, ends: Some(ends), header, segment_size })
             }
+            None if self.socket(id).readiness().is_read_shut => Ok(Received::default()),
             None => Err(Error::WouldBlock),
         }
     }

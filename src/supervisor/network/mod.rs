@@ -13,6 +13,7 @@
 
 mod calls;
 mod connection;
+mod datagrams;
 mod options;
 mod packet;
 mod socket;
@@ -22,11 +23,12 @@ use std::cell::{RefCell, RefMut};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
-pub use packet::{Packet, Payload, Segment};
+pub use packet::{IpHeader, Packet, Payload, Segment};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) use {
-    calls::DATAGRAM_MAX,
-    options::Options,
+    calls::Received,
+    datagrams::{DATAGRAM_MAX, ETHERNET_MTU, LOOPBACK_MTU},
+    options::{Options, SendOptions},
     packet::Error,
     socket::{Family, Readiness, SocketId},
 };

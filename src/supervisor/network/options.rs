@@ -1,7 +1,9 @@
 //! The options of a socket, with the defaults of Linux.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
+use super::packet::IpHeader;
 use crate::time::{SECOND, Time};
 
 /// The number of bytes that a socket buffers in each direction by default.
@@ -27,7 +29,11 @@ pub(crate) struct Options {
     pub keep_alive_probes: u32,
     /// How long data may be unacknowledged before the connection times out (`TCP_USER_TIMEOUT`).
     pub user_timeout: Option<Time>,
-    /// The values of the options that have no effect on the stack, by their level and name.
+    /// The size of the datagrams into which each send is cut, or 0 (`UDP_SEGMENT`).
+    pub segment_size: u16,
+    /// Whether one read may return several datagrams (`UDP_GRO`).
+    pub takes_coalesced: bool,
+    /// The values of the options that the stack does not read, by their level and name.
     pub others: BTreeMap<(i32, i32), i32>,
 }
 
@@ -47,7 +53,21 @@ impl Default for Options {
             keep_alive_interval: SECOND.times(75),
             keep_alive_probes: 9,
             user_timeout: None,
+            segment_size: 0,
+            takes_coalesced: false,
             others: BTreeMap::new(),
         }
     }
+}
+
+/// The options of one send on a UDP socket.
+#[derive(Default)]
+pub(crate) struct SendOptions {
+    pub header: IpHeader,
+    /// The source address that replaces the socket's own. The wildcard leaves it to the route.
+    pub source: Option<IpAddr>,
+    /// The size of the datagrams into which the bytes are cut, or 0.
+    pub segment_size: u16,
+    /// Whether a datagram that exceeds the MTU is an error.
+    pub forbids_fragments: bool,
 }

@@ -28,9 +28,34 @@ pub enum Payload {
         segment: Segment,
     },
     /// A datagram of UDP.
-    Udp(Vec<u8>),
+    Udp(Vec<u8>, IpHeader),
     /// ICMP's answer to a datagram for which there is no socket.
     PortUnreachable,
+}
+
+/// The fields of a datagram's IP header that its sender can choose, besides the addresses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct IpHeader {
+    /// The traffic class, or IPv4's type of service. Its two lowest bits are those of ECN.
+    pub traffic_class: u8,
+    /// The hop limit, or IPv4's time to live. No router is between two machines.
+    pub hop_limit: u8,
+}
+
+impl Default for IpHeader {
+    fn default() -> Self {
+        Self { traffic_class: 0, hop_limit: 64 }
+    }
+}
+
+/// The default header adds nothing to a hash, since the digests in stored traces lack it.
+impl Hash for IpHeader {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        if *self != Self::default() {
+            (self.traffic_class, self.hop_limit).hash(state);
+        }
+    }
 }
 
 /// A segment of TCP. Sequence numbers count the bytes of a direction, and then its FIN. The
@@ -77,7 +102,7 @@ impl Packet {
     /// The bytes that the program has written into this packet.
     pub fn data(&self) -> &[u8] {
         match &self.payload {
-            Payload::Tcp { segment: Segment::Data { bytes, .. }, .. } | Payload::Udp(bytes) => {
+            Payload::Tcp { segment: Segment::Data { bytes, .. }, .. } | Payload::Udp(bytes, _) => {
                 bytes
             }
             _ => &[],

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::connection::{Connection, State};
 use super::options::Options;
-use super::packet::Error;
+use super::packet::{Error, IpHeader};
 use crate::time::Time;
 
 /// The id of a socket in its `Stack`. No id is used twice.
@@ -40,6 +40,9 @@ pub(super) struct Datagram {
     /// The source and the destination of the datagram.
     pub ends: [SocketAddr; 2],
     pub bytes: Vec<u8>,
+    pub header: IpHeader,
+    /// The size of each datagram but the last, if `bytes` has several.
+    pub segment_size: Option<u16>,
 }
 
 /// Who can use a socket.

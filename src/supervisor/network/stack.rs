@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
 use super::connection::{Connection, Context, State};
-use super::packet::{Error, Packet, Payload, Segment};
+use super::packet::{Error, IpHeader, Packet, Payload, Segment};
 use super::socket::{Datagram, Owner, Role, Socket, SocketId};
 use crate::time::Time;
 
@@ -193,7 +193,7 @@ impl Stack {
     fn deliver(&mut self, mut packet: Packet) {
         match std::mem::replace(&mut packet.payload, Payload::PortUnreachable) {
             Payload::Tcp { epoch, segment } => self.deliver_segment(&packet, epoch, segment),
-            Payload::Udp(bytes) => self.deliver_datagram(&packet, bytes),
+            Payload::Udp(bytes, header) => self.deliver_datagram(&packet, bytes, header),
             Payload::PortUnreachable => {
                 let Some(id) = self.mailbox_for(&packet) else { return };
                 self.change(id, &mut |socket, _| {
@@ -269,29 +269,35 @@ impl Stack {
         self.open(child, [packet.to, packet.from], epoch, State::SynReceived);
     }
 
-    fn mailbox_for(&self, packet: &Packet) -> Option<SocketId> {
+    pub(super) fn mailbox_for(&self, packet: &Packet) -> Option<SocketId> {
         self.bound_for(packet, &|socket| {
             socket.is_datagram() && socket.peer().is_none_or(|peer| peer == packet.from)
         })
     }
 
-    fn deliver_datagram(&mut self, packet: &Packet, bytes: Vec<u8>) {
+    fn deliver_datagram(&mut self, packet: &Packet, bytes: Vec<u8>, header: IpHeader) {
+        let ends = [packet.from, packet.to];
         match self.mailbox_for(packet) {
-            Some(id) => self.post(id, [packet.from, packet.to], bytes),
+            Some(id) => self.enqueue(id, Datagram { ends, bytes, header, segment_size: None }),
             None => self.output.push_back(packet.reply(Payload::PortUnreachable)),
         }
     }
 
     /// Gives the socket `id` a datagram with this source and destination, unless its buffer is
     /// full.
-    pub fn post(&mut self, id: SocketId, ends: [SocketAddr; 2], mut bytes: Vec<u8>) {
+    pub fn post(&mut self, id: SocketId, ends: [SocketAddr; 2], bytes: Vec<u8>) {
+        self.enqueue(id, Datagram { ends, bytes, header: IpHeader::default(), segment_size: None });
+    }
+
+    pub(super) fn enqueue(&mut self, id: SocketId, mut datagram: Datagram) {
         self.change(id, &mut |Socket { role, options, .. }, _| {
             if let Role::Datagram(mailbox) = role
                 && mailbox.used < options.receive_buffer
             {
+                let bytes = std::mem::take(&mut datagram.bytes);
                 mailbox.used += bytes.len() + DATAGRAM_OVERHEAD;
                 mailbox.arrivals += 1;
-                mailbox.queue.push_back(Datagram { ends, bytes: std::mem::take(&mut bytes) });
+                mailbox.queue.push_back(Datagram { bytes, ..datagram });
             }
         });
     }

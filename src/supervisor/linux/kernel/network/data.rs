@@ -166,9 +166,14 @@ impl Kernel {
         if transfer.has(libc::MSG_OOB) {
             return Err(Errno::EOPNOTSUPP);
         }
+        let messages = match transfer.header {
+            Some(header) if self.has_send_options(socket) => control::read(call.tracee, header)?,
+            _ => Vec::new(),
+        };
+        let options = self.send_options(socket, to, &messages)?;
         while !self.is_cut_short(call, socket) {
             let bytes = transfer.gather(call, DATAGRAM_MAX + 1)?;
-            let sent = self.stack().send(socket.id, &bytes, to);
+            let sent = self.stack().send(socket.id, &bytes, to, &options);
             match sent {
                 Ok(count) => {
                     self.note_activity();
@@ -210,7 +215,7 @@ impl Kernel {
             return Ok(Action::Return(0));
         }
         let (peeks, mut flags) = (transfer.has(libc::MSG_PEEK), 0);
-        let (family, mut destination) = (self.family_of(socket), None);
+        let (family, mut messages) = (self.family_of(socket), Vec::new());
         while !self.is_cut_short(call, socket) {
             let room = transfer.length();
             let received = self.stack().read(socket.id, room, peeks);
@@ -222,7 +227,9 @@ impl Kernel {
             transfer.scatter(call, &received.bytes)?;
             let name = received.ends.map(|[from, _]| addresses::bytes_of(family, from));
             addresses::write(call.tracee, transfer.name, &name.unwrap_or_default())?;
-            destination = received.ends.map(|[_, to]| to.ip());
+            if transfer.header.is_some() && self.rules >= Rules::V4 {
+                messages = control::messages(&self.stack().socket(socket.id).options, &received);
+            }
             call.written += if transfer.has(libc::MSG_TRUNC) { count } else { count.min(room) };
             flags = if count > room { libc::MSG_TRUNC } else { 0 };
             let wants_more = transfer.has(libc::MSG_WAITALL) && !peeks && received.ends.is_none();
@@ -232,10 +239,6 @@ impl Kernel {
             transfer.skip(count);
         }
         if let Some(header) = transfer.header {
-            let options = self.stack().socket(socket.id).options.clone();
-            let destination = destination.filter(|_| self.rules >= Rules::V4);
-            let messages =
-                destination.map(|to| control::messages(&options, to)).unwrap_or_default();
             flags |= control::write(call.tracee, header, &messages)?;
             call.tracee.write_int(header + offset_of!(Msghdr, flags) as u64, flags)?;
         }
@@ -262,10 +265,11 @@ impl Kernel {
         socket: &Handle,
         bytes: &[u8],
     ) -> Result<usize> {
-        let sent = self.stack().send(socket.id, bytes, None);
+        let options = self.send_options(socket, None, &[]);
+        let sent = options.and_then(|it| Ok(self.stack().send(socket.id, bytes, None, &it)?));
         self.note_activity();
         self.sockets().show(socket)?;
-        Ok(sent?)
+        sent
     }
 
     /// Fills the beginning of `buffer` without blocking, and returns the number of bytes. With

@@ -14,7 +14,7 @@ use super::table::Handle;
 use crate::linux::abi::{Ifaddrmsg, Ifconf, Ifinfomsg, Ifreq, Nlmsghdr, Rtmsg};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Action, Syscall};
-use crate::network::{Family, ipv6_of};
+use crate::network::{ETHERNET_MTU, Family, LOOPBACK_MTU, ipv6_of};
 
 const LOOPBACK_INDEX: i32 = 1;
 const ETHERNET_INDEX: i32 = 2;
@@ -36,6 +36,11 @@ pub(in crate::linux::kernel) struct Device {
 /// The index of the device through which the packets for the machine's own `address` arrive.
 pub(super) fn index_of(address: IpAddr) -> i32 {
     if address.is_loopback() { LOOPBACK_INDEX } else { ETHERNET_INDEX }
+}
+
+/// Whether a device has this `index`.
+pub(super) fn is_index(index: i32) -> bool {
+    matches!(index, LOOPBACK_INDEX | ETHERNET_INDEX)
 }
 
 /// The bytes of a netlink attribute, with their padding.
@@ -60,7 +65,7 @@ impl Device {
     }
 
     fn mtu(&self) -> u32 {
-        if self.is_loopback() { 65_536 } else { 1_500 }
+        (if self.is_loopback() { LOOPBACK_MTU } else { ETHERNET_MTU }) as u32
     }
 
     fn netmask(&self) -> Ipv4Addr {

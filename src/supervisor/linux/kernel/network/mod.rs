@@ -11,6 +11,7 @@ mod data;
 mod devices;
 mod options;
 mod proxy;
+mod send_options;
 mod table;
 mod unix;
 mod unix_names;

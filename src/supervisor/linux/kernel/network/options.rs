@@ -11,7 +11,7 @@ use crate::Rules;
 use crate::linux::abi::{Linger, TcpInfo, Timespec};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Action, Syscall};
-use crate::network::{Family, Options, SEGMENT_SIZE};
+use crate::network::{Family, IpHeader, Options, SEGMENT_SIZE};
 use crate::time::{FOREVER, MICROSECOND, MILLISECOND, SECOND, Time};
 
 /// The least size of a socket's buffer. Linux doubles the size that is asked for, and keeps it
@@ -53,7 +53,7 @@ fn value_of(options: &Options, level: i32, name: i32) -> Vec<u8> {
         (SOL_TCP, TCP_MAXSEG) => SEGMENT_SIZE as i32,
         (SOL_IPV6, IPV6_V6ONLY) => options.is_v6_only.into(),
         other @ ((SOL_IP, IP_TTL) | (SOL_IPV6, IPV6_UNICAST_HOPS)) => {
-            options.others.get(&other).copied().unwrap_or(control::HOPS)
+            options.others.get(&other).copied().unwrap_or(IpHeader::default().hop_limit.into())
         }
         other => options.others.get(&other).copied().unwrap_or(0),
     }])
@@ -85,7 +85,35 @@ fn has_level(family: Family, level: i32) -> bool {
     }
 }
 
-fn set(options: &mut Options, family: Family, call: &Syscall) -> Result<()> {
+/// Sets `option` of a UDP socket, if it affects datagrams. Returns whether it does.
+fn set_for_datagrams(options: &mut Options, option: (i32, i32), value: i32) -> Result<bool> {
+    match (option, value) {
+        ((SOL_UDP, UDP_SEGMENT), 0..=0xffff) => options.segment_size = value as u16,
+        ((SOL_UDP, UDP_GRO), _) => options.takes_coalesced = value != 0,
+        ((SOL_IP, IP_TTL) | (SOL_IPV6, IPV6_TCLASS | IPV6_UNICAST_HOPS), -1) => {
+            options.others.remove(&option);
+        }
+        ((SOL_IP, IP_TOS), _)
+        | ((SOL_IP, IP_TTL), 1..=255)
+        | ((SOL_IPV6, IPV6_TCLASS | IPV6_UNICAST_HOPS), 0..=255)
+        | ((SOL_IP, IP_MTU_DISCOVER) | (SOL_IPV6, IPV6_MTU_DISCOVER), 0..=IP_PMTUDISC_OMIT) => {
+            options.others.insert(option, value & 0xff);
+        }
+        ((SOL_UDP, UDP_SEGMENT) | (SOL_IP, IP_TTL | IP_MTU_DISCOVER), _)
+        | ((SOL_IPV6, IPV6_TCLASS | IPV6_UNICAST_HOPS | IPV6_MTU_DISCOVER), _) => {
+            return Err(Errno::EINVAL);
+        }
+        _ => return Ok(false),
+    }
+    Ok(true)
+}
+
+fn set(
+    options: &mut Options,
+    family: Family,
+    has_send_options: bool,
+    call: &Syscall,
+) -> Result<()> {
     let [_, level, name, address, length, _] = call.arguments();
     let (option, length) = ((level as i32, name as i32), length as u32 as usize);
     let value = match length {
@@ -93,6 +121,10 @@ fn set(options: &mut Options, family: Family, call: &Syscall) -> Result<()> {
         1.. if option.0 == SOL_IP => call.tracee.read(address, 1)?[0].into(),
         _ => return Err(Errno::EINVAL),
     };
+    let is_known_level = option.0 == SOL_UDP || has_level(family, option.0);
+    if has_send_options && is_known_level && set_for_datagrams(options, option, value)? {
+        return Ok(());
+    }
     let timeout = || match length {
         16.. => {
             let time = call.tracee.read_time(address, MICROSECOND)?;
@@ -145,10 +177,10 @@ impl Kernel {
         if self.rules >= Rules::V4 && control::UNSUPPORTED.contains(&(level, name)) {
             return Err(Errno::ENOPROTOOPT);
         }
-        let family = self.family_of(socket);
+        let (family, has_send_options) = (self.family_of(socket), self.has_send_options(socket));
         let mut stack = self.stack();
         let mut options = stack.socket(socket.id).options.clone();
-        set(&mut options, family, call)?;
+        set(&mut options, family, has_send_options, call)?;
         stack.set_options(socket.id, &options);
         Ok(Action::Return(0))
     }
@@ -160,8 +192,10 @@ impl Kernel {
     ) -> Result<Action> {
         let [_, level, name, address, length, _] = call.arguments();
         let has_info = self.rules >= Rules::V4;
+        let has_send_options = self.has_send_options(handle);
         let mut stack = self.stack();
         let socket = stack.socket(handle.id);
+        let has_path = has_send_options && has_level(socket.family, level as i32);
         let by_protocol = |udp, tcp| ints(&[if socket.is_datagram() { udp } else { tcp }]);
         let mut value = match (level as i32, name as i32) {
             (SOL_SOCKET, SO_TYPE) => by_protocol(SOCK_DGRAM, SOCK_STREAM),
@@ -174,6 +208,19 @@ impl Kernel {
             (SOL_SOCKET, SO_ACCEPTCONN) => ints(&[socket.is_listening().into()]),
             (SOL_SOCKET, SO_ERROR) => {
                 ints(&[stack.take_error(handle.id).map_or(0, |error| Errno::from(error) as i32)])
+            }
+            (SOL_UDP, UDP_SEGMENT) if has_send_options => {
+                ints(&[socket.options.segment_size.into()])
+            }
+            (SOL_UDP, UDP_GRO) if has_send_options => {
+                ints(&[socket.options.takes_coalesced.into()])
+            }
+            (SOL_UDP, _) if has_send_options => return Err(Errno::ENOPROTOOPT),
+            (SOL_IP, IP_MTU) | (SOL_IPV6, IPV6_MTU) if has_path => {
+                ints(&[stack.mtu(socket.peer().ok_or(Errno::ENOTCONN)?.ip()) as i32])
+            }
+            option @ ((SOL_IP, IP_MTU_DISCOVER) | (SOL_IPV6, IPV6_MTU_DISCOVER)) if has_path => {
+                ints(&[socket.options.others.get(&option).copied().unwrap_or(IP_PMTUDISC_WANT)])
             }
             (SOL_IP, IP_OPTIONS) => Vec::new(),
             (SOL_TCP, TCP_INFO) if has_info => tcp_info(socket.state_number(), socket.round_trip()),
