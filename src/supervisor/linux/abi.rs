@@ -133,6 +133,14 @@ plain_structs! {
         pub end_padding: u32,
     }
 
+    /// An `mmsghdr`: one message of `sendmmsg` or `recvmmsg`.
+    pub(super) struct Mmsghdr {
+        pub hdr: Msghdr,
+        /// The number of bytes that were transferred.
+        pub len: u32,
+        pub padding: u32,
+    }
+
     /// A `pollfd`: a descriptor, with the events that `poll` waits for and those that it has found.
     pub(super) struct Pollfd {
         pub fd: i32,

@@ -201,6 +201,14 @@ impl Socket {
         }
     }
 
+    /// Whether the next read would report a pending error, and thereby clear it.
+    pub fn fails_read(&self) -> bool {
+        match &self.role {
+            Role::Datagram(mailbox) => mailbox.error.is_some(),
+            _ => self.readiness().has_error && self.unread() == 0,
+        }
+    }
+
     pub fn unacknowledged(&self) -> usize {
         self.connection().map_or(0, Connection::unacknowledged)
     }

@@ -31,7 +31,8 @@ pub struct Machine {
 impl Machine {
     fn start(tracer: &Tracer, launch: &Launch, index: usize) -> Machine {
         let (folder, mut launch) = (tempfile::tempdir().unwrap(), launch.clone());
-        (launch.folder, launch.rules) = (folder.path().canonicalize().unwrap(), Rules::V3);
+        launch.folder = folder.path().canonicalize().unwrap();
+        launch.rules = launch.rules.max(Rules::V3);
         if index == SERVER {
             std::fs::write(folder.path().join("is-server"), "").unwrap();
         }

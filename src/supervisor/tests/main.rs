@@ -9,6 +9,8 @@ mod common;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod containers;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod datagrams;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod decoder;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod disk;

@@ -14,6 +14,7 @@ use super::disk::{DiskCall, errno_of, extent, length_of_copy, synced_mapping, wr
 use super::path_requests::{Named, Request, followed, path, real_path, request};
 use super::thread::{Action, Syscall};
 use super::{Kernel, attribute_requests};
+use crate::Rules;
 use crate::disk::path_of;
 use crate::namespace::TMP;
 use crate::output::Stream;
@@ -80,6 +81,7 @@ impl Kernel {
         let index = match call.number() {
             _ if call.deadline.is_some() => return None,
             SYS_write | SYS_writev | SYS_sendto | SYS_sendmsg | SYS_sendfile => 0,
+            SYS_sendmmsg if self.rules >= Rules::V5 => 0,
             SYS_splice => 2,
             _ => return None,
         };

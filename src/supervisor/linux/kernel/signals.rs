@@ -214,7 +214,7 @@ impl Kernel {
                 None => return call.finish(ERESTARTSYS),
             },
             (Event::Writer(_), _) => ERESTARTSYS,
-            _ if call.written > 0 => call.written as i64,
+            _ if call.partial_result() > 0 => call.partial_result(),
             _ if polls.contains(&call.number()) => ERESTARTNOHAND,
             (Event::Sleep { remaining }, deadline) => call
                 .tracee

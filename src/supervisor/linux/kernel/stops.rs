@@ -148,6 +148,7 @@ impl Kernel {
                 began: self.clock.now(),
                 deadline: None,
                 written: 0,
+                messages: 0,
                 replaced_arguments: None,
                 is_resumed: false,
                 has_own_root: self.has_own_root(tracee),

@@ -167,8 +167,10 @@ pub(super) struct Syscall {
     pub began: Time,
     /// The deadline of the call's last wait; `None` if it has not waited.
     pub deadline: Option<Deadline>,
-    /// The number of bytes that the call has written or read so far.
+    /// The number of bytes that the call has written or read so far, of its current message.
     pub written: usize,
+    /// The number of messages that a `sendmmsg` or a `recvmmsg` has completed.
+    pub messages: u32,
     /// The arguments with which the call is handled, if they are not the program's.
     pub replaced_arguments: Option<[u64; 6]>,
     /// Whether the last step has ended at this call's point, which is not observed again.
@@ -189,9 +191,21 @@ impl Syscall {
 
     /// Whether this is one of the usual calls by which a thread wakes or starts another one.
     pub fn may_wake(&self) -> bool {
-        use libc::{SYS_clone, SYS_futex, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev};
-        [SYS_clone, SYS_futex, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev]
+        use libc::{
+            SYS_clone, SYS_futex, SYS_sendmmsg, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev,
+        };
+        [SYS_clone, SYS_futex, SYS_sendmmsg, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev]
             .contains(&self.number())
+    }
+
+    /// The number of bytes or messages that the call returns if a signal ends it now.
+    pub fn partial_result(&self) -> i64 {
+        match self.number() {
+            libc::SYS_recvmmsg | libc::SYS_sendmmsg => {
+                i64::from(self.messages) + i64::from(self.written > 0)
+            }
+            _ => self.written as i64,
+        }
     }
 
     pub fn replace_argument(&mut self, index: usize, value: u64) {

@@ -5,6 +5,7 @@
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 mod addresses;
+mod batches;
 mod connections;
 mod control;
 mod data;

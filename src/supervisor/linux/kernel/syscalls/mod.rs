@@ -71,6 +71,7 @@ fn is_unsupported(call: &Syscall, error: Errno, rules: Rules) -> bool {
         libc::SYS_socket => call.arguments()[0] as i32 != libc::AF_UNIX,
         libc::SYS_bind => error == Errno::EACCES,
         libc::SYS_futex | libc::SYS_signalfd | libc::SYS_signalfd4 => error == Errno::ENOSYS,
+        libc::SYS_recvmmsg | libc::SYS_sendmmsg => error == Errno::ENOSYS,
         number => matches!(row_of(number).under(rules).0, Treatment::Unsupported),
     }
 }
@@ -132,7 +133,7 @@ impl Kernel {
         let mut changes = Vec::new();
         let action = if let Some(action) = self.observe(call, &Kernel::point_of_transfer)? {
             action
-        } else if let Some(action) = self.network_call(call, row.network.map(|it| it.1))? {
+        } else if let Some(action) = self.network_call(call, row.network_call(self.rules))? {
             action
         } else if let Some(action) = self.namespace_call(call, row.namespace.map(|it| it.1))? {
             action

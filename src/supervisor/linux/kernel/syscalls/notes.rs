@@ -6,6 +6,7 @@ pub(super) enum Note {
     // Emulated calls
     Virtual,
     Transfers,
+    Batches,
     Futexes,
     CpuTimers,
     Tasks,
@@ -74,6 +75,9 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
              thread until its call would not block. `MSG_WAITALL` on a Unix socket can still \
              block, which makes the test *incomplete*. Without a network interface, a send to an \
              address fails with `EACCES`."),
+        (Note::Batches,
+            "The call works on the sockets of a network interface. On a Unix socket, it fails with \
+             `ENOSYS`."),
         (Note::Futexes,
             "Futexes with priority inheritance fail with `ENOSYS`."),
         (Note::CpuTimers,

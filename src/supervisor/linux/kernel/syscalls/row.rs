@@ -38,8 +38,8 @@ pub(super) struct Row {
     /// The arguments with which the call gets its treatment, unless that is `Passed`. With other
     /// arguments, Linux runs the call.
     pub filter: Filter,
-    /// The treatment of the call with any arguments before [`Rules::V4`], if that is another one.
-    pub earlier: Option<Treatment>,
+    /// The revision that has changed the treatment, and the treatment with any arguments before it.
+    pub earlier: Option<(Rules, Treatment)>,
     /// The manual's note on why the call is deterministic, or on its limit.
     pub note: Note,
     /// The arguments with which a network interface traps the call, and what the interface does
@@ -83,14 +83,25 @@ impl Row {
     /// The treatment of the call under the revision `rules`, and the arguments that get it.
     pub fn under(&self, rules: Rules) -> (Treatment, Filter) {
         match self.earlier {
-            Some(earlier) if rules < Rules::V4 => (earlier, Filter::Always),
+            Some((change, earlier)) if rules < change => (earlier, Filter::Always),
             _ => (self.treatment, self.filter),
         }
     }
 
     /// Gives the call the treatment `earlier` before [`Rules::V4`].
     pub const fn before_v4(self, earlier: Treatment) -> Row {
-        Row { earlier: Some(earlier), ..self }
+        Row { earlier: Some((Rules::V4, earlier)), ..self }
+    }
+
+    /// Gives the call the treatment `earlier` before [`Rules::V5`].
+    pub const fn before_v5(self, earlier: Treatment) -> Row {
+        Row { earlier: Some((Rules::V5, earlier)), ..self }
+    }
+
+    /// What a network interface does with the call under `rules`. It gets no unsupported call.
+    pub fn network_call(&self, rules: Rules) -> Option<NetworkCall> {
+        let (_, call) = self.network?;
+        (!matches!(self.under(rules).0, Treatment::Unsupported)).then_some(call)
     }
 
     /// Gives the call to `handler` on a machine with private files, once its paths are translated.

@@ -336,7 +336,9 @@ pub(super) static TABLE: &[Row] = &[
     passed(296, "pwritev", Files).on_disk(DiskCall::Write),
     unsupported(297, "rt_tgsigqueueinfo"),
     passed(298, "perf_event_open", RealIds),
-    unsupported(299, "recvmmsg"),
+    emulated(299, "recvmmsg", Kernel::refuse_batch, Batches)
+        .before_v5(UNSUPPORTED)
+        .on_socket(Kernel::receive_batch),
     passed(300, "fanotify_init", Notifications),
     passed(301, "fanotify_mark", Notifications),
     emulated(302, "prlimit64", Kernel::prlimit, TranslatedId),
@@ -344,7 +346,9 @@ pub(super) static TABLE: &[Row] = &[
     passed(304, "open_by_handle_at", Administration),
     emulated(305, "clock_adjtime", Kernel::adjtimex, ClockState).before_v4(FORBIDDEN),
     passed(306, "syncfs", Files).on_disk(DiskCall::Sync),
-    unsupported(307, "sendmmsg"),
+    emulated(307, "sendmmsg", Kernel::refuse_batch, Batches)
+        .before_v5(UNSUPPORTED)
+        .on_socket(Kernel::send_batch),
     passed(308, "setns", Administration),
     emulated(309, "getcpu", Kernel::getcpu, FixedValues),
     passed(310, "process_vm_readv", RealIds),
