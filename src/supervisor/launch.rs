@@ -30,9 +30,11 @@ pub enum Rules {
     /// that runs a thread. An `epoll_pwait` that does not wait counts as a poll again, unless the
     /// program is a server of a cluster.
     V4,
-    /// The fifth revision. It differs from `V4` only in runs of `seedbed test`: a step can get any
-    /// number of preemptions, each counts its own passes, and a time slice can end in a loop
-    /// without a system call.
+    /// The fifth revision. A loop that retries a refused system call ends in
+    /// [`Failure::RetryLoop`](crate::Failure::RetryLoop). In runs of `seedbed test`, a step can get
+    /// any number of preemptions, each counts its own passes, and a time slice can end in a loop
+    /// without a system call. Virtual sockets get `sendmmsg` and `recvmmsg`, and datagrams are sent
+    /// with their control messages and options.
     V5,
 }
 

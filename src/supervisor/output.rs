@@ -115,6 +115,8 @@ pub enum Failure {
     /// The program had more than this number of resident bytes, while a thread that made no system
     /// call kept another one from running.
     Starvation(u64),
+    /// A thread kept retrying the refused system call with this name, and made no progress.
+    RetryLoop(&'static str),
 }
 
 impl Failure {
@@ -142,6 +144,7 @@ impl Failure {
                 | Self::Spinning(_)
                 | Self::FrozenClock(_)
                 | Self::Starvation(_)
+                | Self::RetryLoop(_)
         )
     }
 
@@ -179,6 +182,9 @@ impl fmt::Display for Failure {
             Self::MemoryLimit(bytes) => write!(f, "uses more than {} of memory", size(*bytes)),
             Self::Starvation(bytes) => {
                 write!(f, "fills {} of memory while another thread could run", size(*bytes))
+            }
+            Self::RetryLoop(call) => {
+                write!(f, "keeps retrying the unsupported system call `{call}`")
             }
             Self::Blocked => f.write_str(
                 "waits for something that is not simulated, such as a message queue of POSIX",

@@ -36,6 +36,8 @@ mod preemptions;
 #[path = "confine/profile.rs"]
 mod profile;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod retries;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod runners;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod sockets;

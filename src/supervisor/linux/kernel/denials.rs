@@ -19,7 +19,7 @@ const DENIALS_MAX: usize = 3;
 
 /// The system calls that a program also makes while it is idle.
 #[rustfmt::skip]
-const IDLE_CALLS: [i64; 20] = [
+pub(super) const IDLE_CALLS: [i64; 20] = [
     SYS_clock_gettime, SYS_clock_nanosleep, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_epoll_wait,
     SYS_futex, SYS_getpid, SYS_getrusage, SYS_gettid, SYS_gettimeofday, SYS_nanosleep, SYS_poll,
     SYS_ppoll, SYS_pselect6, SYS_sched_getaffinity, SYS_sched_yield, SYS_select, SYS_tgkill,

@@ -60,6 +60,7 @@ impl Kernel {
     pub(super) fn complete_fast_calls(&mut self, id: Id, process: Id) {
         let Some(served) = self.shim.take() else { return };
         self.scheduler.count_served(self.threads.get_mut(&id), &served);
+        self.note_served_progress(id, &served);
         for entry in served.log {
             match entry {
                 Entry::Write(stream, bytes) => self.capture_bytes(stream, &bytes),

@@ -36,6 +36,7 @@ mod process_files;
 mod processes;
 mod reads;
 mod real_proc;
+mod retries;
 mod robust_futexes;
 mod run_loop;
 mod scheduler;
@@ -88,6 +89,7 @@ use network::Sockets;
 use pending::PendingPreemptions;
 use process_files::ProcessFile;
 use processes::{Image, Process, Zombie};
+use retries::Retries;
 use scheduler::Scheduler;
 use signal_files::SignalFile;
 use syscalls::Refusal;
@@ -175,6 +177,7 @@ pub(super) struct Kernel {
     /// The names of the calls that were in `refusal` at some point of this step.
     refused_calls: BTreeSet<&'static str>,
     denials: Denials,
+    retries: Retries,
     /// The thread and the point at which the observer has ended the last step, or ends this one.
     stopped: Option<(Id, Point)>,
     /// Whether the program ends by a power loss, at which Linux cleans nothing up.
@@ -321,6 +324,7 @@ impl Kernel {
             refusal: None,
             refused_calls: BTreeSet::new(),
             denials: Denials::default(),
+            retries: Retries::default(),
             stopped: None,
             has_lost_power: false,
             snapshots: None,

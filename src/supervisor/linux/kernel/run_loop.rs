@@ -25,6 +25,7 @@ impl Kernel {
             self.run_thread(id)?;
         } else {
             self.scheduler.begin_step(&mut self.threads);
+            self.forget_idle_retries();
         }
         let mut ready = Vec::new();
         if let Some((id, _)) = self.stopped.take() {
@@ -158,6 +159,7 @@ impl Kernel {
         if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, self.rules)) {
             self.note_denial(Denied::Call(name));
         }
+        self.count_retry(&call, error);
         if is_observed {
             self.refusal = Refusal::after(self.refusal, &call, error, self.rules);
             self.refused_calls.extend(self.refusal.map(|refusal| refusal.name));

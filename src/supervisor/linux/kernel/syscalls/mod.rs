@@ -86,6 +86,14 @@ pub(super) fn denied_call(call: &Syscall, error: Errno, rules: Rules) -> Option<
     is_denied.then_some(row.name)
 }
 
+/// The name of `call`, if its `error` is a refusal of the supervisor. Unlike `denied_call`, this
+/// includes the calls that programs usually do without.
+pub(super) fn refused_call(call: &Syscall, error: Errno, rules: Rules) -> Option<&'static str> {
+    let row = row_of(call.number());
+    let is_refused = matches!(row.under(rules).0, Treatment::Refused(own) if own == error);
+    denied_call(call, error, rules).or(is_refused.then_some(row.name))
+}
+
 /// The system calls that stop a thread under the revision `rules` and with `devices`.
 pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
     let unknown = (0..NUMBERS_END).filter(|number| matches!(row_of(*number).note, Note::Unknown));

@@ -22,6 +22,7 @@ use rand_chacha::ChaCha8Rng;
 use super::denials::Denials;
 use super::files::{INPUT_CAPACITY, Streams};
 use super::processes::Zombie;
+use super::retries::Retries;
 use super::scheduler::Scheduler;
 use super::syscalls::Refusal;
 use super::thread::{Id, Syscall};
@@ -62,6 +63,7 @@ struct KernelState {
     refusal: Option<Refusal>,
     refused_calls: Vec<&'static str>,
     denials: Denials,
+    retries: Retries,
 }
 
 impl KernelState {
@@ -76,6 +78,7 @@ impl KernelState {
             refusal: kernel.refusal,
             refused_calls: kernel.refused_calls.iter().copied().collect(),
             denials: kernel.denials.clone(),
+            retries: kernel.retries.clone(),
         }
     }
 
@@ -89,6 +92,7 @@ impl KernelState {
         kernel.refusal = self.refusal;
         kernel.refused_calls.extend(self.refused_calls);
         kernel.denials = self.denials;
+        kernel.retries = self.retries;
     }
 }
 
