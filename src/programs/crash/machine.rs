@@ -126,7 +126,7 @@ impl<'a> Machine<'a> {
         launch.environment.extend(test.environment.clone());
         launch.environment.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
         launch.environment.extend(command.environment.clone());
-        (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V4);
+        (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V5);
         (launch.memory_max, launch.cpu_max) = (
             test.limits.memory_max,
             test.limits.of_step(matches!(role, Role::Setup | Role::Command)),
