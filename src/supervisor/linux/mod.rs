@@ -29,6 +29,7 @@ mod seccomp;
 mod shared;
 mod shim;
 mod sites;
+mod source_coverage;
 mod spin;
 mod stacks;
 mod symbols;

@@ -8,6 +8,7 @@
 //! Code that is generated at run time is left out, since its compiler may move or read it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use iced_x86::{Decoder, DecoderOptions, Mnemonic};
 
@@ -15,6 +16,7 @@ use super::Target;
 use crate::SiteKind;
 use crate::linux::instruction::{Flow, Instruction, LENGTH_MAX};
 use crate::linux::sites::{Location, is_load, kind_after, kind_of};
+use crate::linux::source_coverage;
 use crate::linux::sys::PAGE;
 
 /// An indirect jump keeps its breakpoint until it has led to known code `MISSES` times the square
@@ -58,6 +60,9 @@ pub(super) struct Found {
 /// The known code of a program, and the ways out of it.
 #[derive(Clone, Default)]
 pub(super) struct Code {
+    /// The addresses of the counters of source coverage, once they have been looked for. Their
+    /// increments are atomic, but synchronise nothing.
+    counters: Option<Range<u64>>,
     /// The addresses of the decoded instructions.
     known: BTreeSet<u64>,
     /// The unknown code to which known code can lead, by its addresses.
@@ -137,6 +142,8 @@ impl Code {
         let Ok(bytes) = read(PIECE).or_else(|_| read(PAGE - start as usize % PAGE)) else { return };
         let mut decoder = Decoder::with_ip(64, &bytes, start, DecoderOptions::NONE);
         let mut previous = None;
+        let find = || source_coverage::counters(target.tracee).unwrap_or_default();
+        let counters = self.counters.get_or_insert_with(find).clone();
         loop {
             let (address, rest) = (decoder.ip(), &bytes[decoder.position()..]);
             // A point and its follower must be in the same piece.
@@ -151,7 +158,10 @@ impl Code {
             }
             let (whole, instruction) = (decoder.decode(), Instruction::decode(address, rest));
             let location = Location { address, code: u64::from_le_bytes(rest.as_chunks().0[0]) };
-            let (flow, own) = (instruction.flow(), kind_of(&instruction, &whole));
+            let variable = whole.is_ip_rel_memory_operand().then(|| whole.ip_rel_memory_address());
+            let is_counter = variable.is_some_and(|it| counters.contains(&it));
+            let flow = instruction.flow();
+            let own = kind_of(&instruction, &whole).filter(|_| !is_counter);
             if let Some(kind) = kind_after(previous, &instruction) {
                 self.found.last_mut().expect("it is a point").follower = Some((location, kind));
             }
@@ -159,8 +169,8 @@ impl Code {
                 return;
             }
             self.frontier.remove(&address);
-            previous = own;
-            let variable = whole.is_ip_rel_memory_operand().then(|| whole.ip_rel_memory_address());
+            // The instruction after an increment follows the same point.
+            previous = if is_counter { previous } else { own };
             let is_constant = variable.is_some_and(|it| target.unwinder.mappings.is_constant(it));
             if let Some(kind) = own.or((is_load(&whole) && !is_constant).then_some(SiteKind::Load))
             {

@@ -74,7 +74,7 @@ use super::stacks::Snapshot;
 use super::tracee::Tracee;
 use super::tracer_error::{TracerError, TracerResult};
 use super::watchdog::SharedState;
-use super::{core_file, credentials, loader, sys};
+use super::{core_file, credentials, loader, source_coverage, sys};
 use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
 use crate::network::Interface;
@@ -225,9 +225,10 @@ impl Drop for Children {
 }
 
 impl Drop for Kernel {
-    /// Releases the robust futexes of all threads, which a mapped file may keep for a later
-    /// program.
+    /// Collects the source coverage. Releases the robust futexes of all threads, which a mapped
+    /// file may keep for a later program.
     fn drop(&mut self) {
+        self.processes.values().for_each(|process| source_coverage::collect(Tracee(process.real)));
         if self.has_lost_power {
             return;
         }
@@ -239,7 +240,9 @@ impl Drop for Kernel {
 
 /// Starts the first process of a program, stopped before its first instruction.
 fn spawn(launch: &Launch) -> io::Result<(Child, Children)> {
-    let child = sys::spawn_traced(launch.command()?)?;
+    let mut command = launch.command()?;
+    source_coverage::discard_profile(&mut command);
+    let child = sys::spawn_traced(command)?;
     let tracee = Tracee(Pid::from_raw(child.id() as i32));
     let children = Children::of(tracee.0);
     sys::wait_for(tracee.0)?;

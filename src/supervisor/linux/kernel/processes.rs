@@ -23,7 +23,7 @@ use crate::linux::abi::{Rusage, Sigaction, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
 use crate::linux::callers::Unwinder;
 use crate::linux::tracee::Tracee;
-use crate::linux::{coverage, loader, sys};
+use crate::linux::{coverage, loader, source_coverage, sys};
 use crate::time::Time;
 use crate::{Failure, Rules};
 
@@ -157,7 +157,8 @@ impl Kernel {
             return Err(Errno::EAGAIN);
         }
         if !has(libc::CLONE_THREAD) {
-            // The child would inherit the breakpoints.
+            // The child would inherit the counts and the breakpoints.
+            source_coverage::collect(call.tracee);
             let image = &mut self.process(call.process)?.image;
             image.breakpoints.clear(call.tracee);
             image.coverage = coverage::Progress::default();
@@ -215,6 +216,7 @@ impl Kernel {
         if call.number() == libc::SYS_exit_group {
             self.release_robust_futexes(call.process, None);
         }
+        source_coverage::collect(call.tracee);
         self.may_end_process = true;
         Ok(Action::Pass)
     }

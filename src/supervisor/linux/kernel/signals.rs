@@ -12,8 +12,8 @@ use super::Kernel;
 use super::thread::{Action, Event, Id, Syscall, Thread, Wait};
 use crate::linux::abi::{Siginfo, SiginfoHead};
 use crate::linux::clock::Deadline;
-use crate::linux::sys;
 use crate::linux::tracee::{ProcFile, Tracee};
+use crate::linux::{source_coverage, sys};
 use crate::time::NANOSECOND;
 
 /// The result by which Linux restarts an interrupted call, unless a signal handler without
@@ -120,6 +120,7 @@ impl Kernel {
             ..0 | 65.. => return Err(Errno::EINVAL),
             number if number == 0 || bit(number) & STOPPING != 0 => return Ok(()),
             libc::SIGKILL => {
+                source_coverage::collect(Tracee(real));
                 self.release_robust_futexes(process, None);
                 sys::send_signal(real, None, libc::SIGKILL)?;
                 return self.reap(process);
@@ -147,6 +148,9 @@ impl Kernel {
         self.process(process)?.image.has_had_segv |= number == libc::SIGSEGV;
         if matches!(ptrace::getsiginfo(tracee.0)?.si_code, libc::SI_USER | libc::SI_TKILL) {
             sys::set_signal_info(tracee.0, self.signal_info(process, number).siginfo())?;
+        }
+        if bit(number) & IGNORED_BY_DEFAULT == 0 {
+            source_coverage::collect(tracee);
         }
         if bit(number) & IGNORED_BY_DEFAULT == 0 && self.holds_robust_futexes(process) {
             let status = ProcFile::read(tracee.0, "status");
