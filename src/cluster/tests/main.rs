@@ -6,6 +6,7 @@ mod deployments;
 mod faults;
 mod from_cargo;
 mod histories;
+mod logs;
 mod oracles;
 mod replicated;
 mod schedules;

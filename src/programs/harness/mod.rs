@@ -32,6 +32,7 @@
 
 pub mod aim;
 pub mod campaign;
+pub(crate) mod colours;
 mod delta;
 pub mod front_end;
 #[cfg(feature = "judge")]

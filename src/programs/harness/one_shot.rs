@@ -8,6 +8,7 @@ use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Output};
 use seedbed_support::interrupt::interrupted;
 
+use super::colours::{ColourFilter, without_colours};
 use super::text::excerpt;
 use super::time::{NANOSECONDS, SECOND};
 
@@ -102,12 +103,14 @@ pub fn run_to_exit(
     observe: &mut dyn FnMut(&mut Output) -> Flow,
 ) -> Result<Ending, String> {
     let (mut now, mut steps, mut log) = (0, 0, String::new());
+    let mut colours = ColourFilter::default();
     while !interrupted() {
         interface.advance_to(now);
         let mut output = process.step(now);
         interface.take_sent();
         let goes_on = observe(&mut output)?.is_continue() && output.failure.is_none();
-        log.extend(output.stdout.iter().flat_map(|line| [line, "\n"]).chain([&*output.stderr]));
+        log.extend(output.stdout.iter().map(|line| without_colours(line) + "\n"));
+        colours.append(&output.stderr, &mut log);
         if log.len() > 2 * LOG_MAX {
             log.drain(..log.floor_char_boundary(log.len() - LOG_MAX));
         }

@@ -23,7 +23,8 @@ pub enum Revision {
     OutsideWrites,
     /// A disk writes sectors back in any order, and cuts a write short when it fills up.
     Writeback,
-    /// Each preemption counts its own passes, and a time slice can end in a busy loop.
+    /// Each preemption counts its own passes, and a time slice can end in a busy loop. Logs have no
+    /// colour codes.
     TimeSlices,
 }
 

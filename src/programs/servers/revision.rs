@@ -17,7 +17,8 @@ pub enum Revision {
     Recovery,
     /// A disk writes sectors back in any order, and cuts a write short when it fills up.
     Writeback,
-    /// Each preemption counts its own passes, and a time slice can end in a busy loop.
+    /// Each preemption counts its own passes, and a time slice can end in a busy loop. Logs have no
+    /// colour codes.
     TimeSlices,
     /// A long fault prolongs the default recovery. The final calls include a `cas` and a `dequeue`,
     /// and a death by SIGHUP is no clean stop.

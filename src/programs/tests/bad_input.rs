@@ -67,6 +67,7 @@ fn a_misbehaving_program_is_named_with_its_step() {
             "start; printf '\\033[2Jhello\\n'",
             "in step 2, n0 writes `\\u{1b}[2Jhello`, but it is no",
         ),
+        ("start; printf '\\033[31mno\\033[0m disk\\n' >&2; exit 3", "stderr: no disk"),
         ("start; reply n7 gossip", "but there is no n7"),
         ("start; reply c0 read_ok", "its type must be `echo_ok` or `error`"),
         ("start; reply c0 echo_ok; reply c0 echo_ok", "n0 answers the request 1 of c0 a second"),

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::overlap::Backlog;
 use super::{INITIALIZES, Pending, Phase, Progress, Simulation, WELL_FORMED};
+use crate::harness::colours::ColourFilter;
 use crate::harness::nemesis::Fault;
 use crate::harness::preemptions::PlannedPreemption;
 use crate::harness::queue::Due;
@@ -88,6 +89,8 @@ pub struct Node {
     pub last_response: Option<usize>,
     /// A system call that the supervisor has refused when the node last ran.
     pub unsupported_call: Option<&'static str>,
+    /// The filter of the node's standard error.
+    pub colours: ColourFilter,
 }
 
 impl Node {
@@ -102,6 +105,7 @@ impl Simulation<'_> {
         let name = self.run.names.of_node(node);
         started.map_err(|error| Stop::of_start(&name, &error))?;
         self.work += BOOT_WORK;
+        self.nodes[node].colours = ColourFilter::default();
         self.set_clock(node);
         // Faults may keep a restarted node from answering.
         let is_loaded = self.phase == Phase::Load;

@@ -5,6 +5,7 @@ use seedbed_supervisor::{Failure, Output};
 use super::nodes::RequestId;
 use super::self_sends::SELF_SENDS_MAX;
 use super::{ANSWERS_ONCE, Pending, Progress, Simulation, WELL_FORMED, limit_of_supervisor};
+use crate::harness::colours::without_colours;
 use crate::harness::settings::Nemesis;
 use crate::harness::text::excerpt;
 use crate::harness::time::NANOSECONDS;
@@ -40,7 +41,11 @@ impl Simulation<'_> {
         }
         let step = self.current_step();
         self.recorded_bytes += output.stderr.len();
-        self.run.steps[step].stderr += &output.stderr;
+        let log = &mut self.run.steps[step].stderr;
+        match self.revision >= Revision::TimeSlices {
+            true => self.nodes[node].colours.append(&output.stderr, log),
+            false => *log += &output.stderr,
+        }
         self.run.steps[step].switches.append(&mut output.switches);
         let first_sent = self.run.steps[step].sent.len();
         if output.failure.is_some() && self.revision >= Revision::SignalFiles {
@@ -85,7 +90,10 @@ impl Simulation<'_> {
     /// Treats the last line of a node that exits as standard error, unless it is a message. Such a
     /// line explains the exit.
     pub(super) fn take_last_words(&mut self, output: &mut Output) {
-        let last_words = output.stdout.pop_if(|line| self.parse(line).is_err());
+        let mut last_words = output.stdout.pop_if(|line| self.parse(line).is_err());
+        if self.revision >= Revision::TimeSlices {
+            last_words = last_words.as_deref().map(without_colours);
+        }
         let step = self.current_step();
         self.run.steps[step].stderr.extend(last_words);
     }

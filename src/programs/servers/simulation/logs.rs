@@ -4,6 +4,8 @@ use seedbed_supervisor::local::LineCounts;
 use seedbed_support::markup::shortened;
 
 use super::{Progress, Simulation};
+use crate::harness::colours::without_colours;
+use crate::servers::revision::Revision;
 use crate::servers::run::LogLine;
 use crate::servers::tasks::{Leader, Search};
 
@@ -57,11 +59,15 @@ impl Simulation<'_> {
         }
     }
 
-    pub(super) fn log_line(&mut self, node: usize, line: &str) {
+    pub(super) fn log_line(&mut self, node: usize, written: &str) {
+        let plain = (self.test.revision >= Revision::TimeSlices).then(|| without_colours(written));
+        let line = plain.as_deref().unwrap_or(written);
+        // A text that is searched for may have colour codes itself.
+        let is_in_line = |text: &String| line.contains(text) || written.contains(text);
         let awaited = self.cluster.nodes[node].server().and_then(|server| server.log.as_ref());
-        self.machines[node].has_logged_readiness |= awaited.is_some_and(|text| line.contains(text));
+        self.machines[node].has_logged_readiness |= awaited.is_some_and(is_in_line);
         if let Some(Leader { search: Search::Log(texts), .. }) = &self.cluster.tasks.leader
-            && texts.get(node).is_some_and(|text| line.contains(text))
+            && texts.get(node).is_some_and(is_in_line)
         {
             self.logged_leader = Some(node);
         }
