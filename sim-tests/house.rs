@@ -175,12 +175,15 @@ fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_is_slow() {
 }
 
 /// The files that may contain `unsafe` code: the primitives, their replacements under loom, the
-/// system calls of the supervisor and of the program that tests its disk, and one call of the
-/// allocator.
-const UNSAFE: [&str; 5] = [
+/// system calls of the supervisor and of the tests of its disk and its datagrams, the counters of
+/// source coverage, and one call of the allocator.
+const UNSAFE: [&str; 8] = [
     "models/local/",
     "sim-tests/local/over_loom.rs",
+    "src/cluster/tests/source_coverage.rs",
+    "src/supervisor/linux/source_coverage.rs",
     "src/supervisor/linux/sys.rs",
+    "src/supervisor/tests/datagrams.rs",
     "src/supervisor/tests/disk/interpreter.rs",
     "src/support/allocator.rs",
 ];
