@@ -42,6 +42,9 @@ pub struct Output {
     /// left out once the program has gone on with other work.
     #[doc(hidden)]
     pub denials: Vec<Denial>,
+    /// The name of a refused system call that a thread keeps retrying, perhaps between waits.
+    #[doc(hidden)]
+    pub retried_call: Option<&'static str>,
     /// The point at which an observer has ended the step, if it has.
     #[doc(hidden)]
     pub point: Option<Point>,

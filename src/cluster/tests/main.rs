@@ -9,6 +9,7 @@ mod histories;
 mod logs;
 mod oracles;
 mod replicated;
+mod retries;
 mod schedules;
 mod scripts;
 mod service;

@@ -554,6 +554,9 @@ impl<'a> Simulation<'a> {
         for node in (0..self.machines.len()).filter(|_| outages.iter().any(|it| it.was_served)) {
             self.fail_if_unsupported(node, "may be why calls are not served")?;
         }
+        if !outages.is_empty() && outages.iter().all(|it| !it.was_served) {
+            self.fail_if_retrying()?;
+        }
         Ok(outages)
     }
 

@@ -312,6 +312,16 @@ impl Simulation<'_> {
         Err(Stop::Incomplete(format!("{name} {description}. {others}{SUPERVISOR_LIMIT}")))
     }
 
+    /// Ends a run whose calls were never served as incomplete, if a node keeps retrying a refused
+    /// system call.
+    pub(super) fn fail_if_retrying(&mut self) -> Progress {
+        let mut machines = self.machines.iter().enumerate();
+        match machines.find_map(|(node, machine)| Some((node, machine.retried_call?))) {
+            Some((node, call)) => Err(self.incomplete(node, &Failure::RetryLoop(call).to_string())),
+            None => Ok(()),
+        }
+    }
+
     fn incomplete(&mut self, node: usize, description: &str) -> Stop {
         self.run.failed_node = Some(node);
         Stop::Incomplete(format!(

@@ -102,6 +102,8 @@ pub struct Machine {
     pub unfinished_line: String,
     /// A system call that the supervisor has refused in the node's latest step.
     pub unsupported_call: Option<&'static str>,
+    /// A refused system call that the node kept retrying when it last ran.
+    pub retried_call: Option<&'static str>,
     /// What the supervisor had recently denied the node at the end of its latest step.
     pub denials: Vec<Denial>,
 }
@@ -170,6 +172,7 @@ impl Machine {
             timer: None,
             unfinished_line: String::new(),
             unsupported_call: None,
+            retried_call: None,
             denials: Vec::new(),
         })
     }
@@ -358,6 +361,7 @@ impl Simulation<'_> {
             None => process.step(self.now * NANOSECONDS),
         };
         (machine.unsupported_call, machine.denials) = (output.unsupported_call, output.denials);
+        machine.retried_call = output.retried_call;
         if self.test.revision >= Revision::Recovery && !output.refused_calls.is_empty() {
             let names = output.refused_calls.into_iter().map(str::to_owned);
             self.run.refused.entry(node).or_default().extend(names);

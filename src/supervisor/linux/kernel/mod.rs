@@ -411,6 +411,7 @@ impl Kernel {
             refused_calls: std::mem::take(&mut self.refused_calls),
             switches: std::mem::take(&mut self.switches),
             denials: self.denials.recent(),
+            retried_call: self.retries.retried_call(),
             point: self.stopped.as_ref().map(|(_, point)| point.clone()),
             has_other_processes: self.processes.keys().any(|id| *id != self.root),
             ..self.streams.capture.take()

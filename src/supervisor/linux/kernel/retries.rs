@@ -1,7 +1,8 @@
 //! Ends a program in which a thread retries a refused system call without end.
 //!
 //! Such a thread keeps its step from ending. Only counts decide, so the failure repeats. A thread
-//! that falls back on another call makes progress, and so does one that waits beyond its step.
+//! that falls back on another call makes progress. One that waits between its attempts may just be
+//! idle, so it goes on, and the caller only learns of its retries.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::collections::BTreeMap;
@@ -16,8 +17,10 @@ use crate::linux::shim::{Entry, Served};
 use crate::output::Stream;
 use crate::{Failure, Rules};
 
-/// The number of refusals without progress at which a program fails.
+/// The number of refusals without progress or a wait at which a program fails.
 const REFUSALS_MAX: u32 = 5_000;
+/// The number of refusals without progress from which on a call is reported as retried.
+const REFUSALS_REPORTED: u32 = 20;
 const SYS_futex_wake: i64 = 454;
 const SYS_futex_requeue: i64 = 456;
 
@@ -25,6 +28,10 @@ const SYS_futex_requeue: i64 = 456;
 #[derive(Clone, Default)]
 struct Streak {
     refusals: u32,
+    /// The refusals since the thread last waited between two steps.
+    since_wait: u32,
+    /// The name of the last refused call.
+    name: &'static str,
     /// The number of the last refused call.
     refused: i64,
 }
@@ -35,7 +42,7 @@ impl Streak {
         match self.refused {
             SYS_futex | SYS_futex_waitv | SYS_futex_wake..=SYS_futex_requeue => number == SYS_futex,
             SYS_rt_sigqueueinfo | SYS_rt_tgsigqueueinfo => number == SYS_tgkill,
-            SYS_pwritev2 | SYS_tee | SYS_vmsplice => matches!(number, SYS_write | SYS_writev),
+            SYS_pwritev2 | SYS_tee | SYS_vmsplice => number == SYS_write,
             _ => false,
         }
     }
@@ -45,10 +52,18 @@ impl Streak {
 #[derive(Clone, Default)]
 pub(super) struct Retries(BTreeMap<Id, Streak>);
 
+impl Retries {
+    /// The name of a call that a thread has retried often.
+    pub fn retried_call(&self) -> Option<&'static str> {
+        self.0.values().find(|streak| streak.refusals >= REFUSALS_REPORTED).map(|it| it.name)
+    }
+}
+
 impl Kernel {
-    /// Whether `stream` is a log. A program without a network sends its messages to stdout.
-    fn is_log(&self, stream: Stream) -> bool {
-        stream == Stream::Stderr || self.sockets.is_some()
+    /// Whether a write to `stream` only logs. A program without a network sends its messages to
+    /// stdout.
+    fn is_log(&self, stream: Stream, streak: &Streak) -> bool {
+        stream == Stream::Stderr || self.sockets.is_some() && !streak.has_fallback(SYS_write)
     }
 
     /// Counts `call`, which has failed with `error` or not, as a refusal or as progress.
@@ -58,19 +73,24 @@ impl Kernel {
         }
         if let Some(name) = error.and_then(|it| syscalls::refused_call(call, it, self.rules)) {
             let streak = self.retries.0.entry(call.thread).or_default();
-            *streak = Streak { refusals: streak.refusals + 1, refused: call.number() };
-            if streak.refusals >= REFUSALS_MAX {
+            (streak.name, streak.refused) = (name, call.number());
+            streak.refusals = streak.refusals.saturating_add(1);
+            streak.since_wait += 1;
+            if streak.since_wait >= REFUSALS_MAX {
                 self.failure.get_or_insert(Failure::RetryLoop(name));
             }
         } else if let Some(streak) = self.retries.0.get(&call.thread) {
             let is_idle = match call.number() {
-                SYS_write | SYS_writev => {
-                    let stream = self.file(call).ok().and_then(|file| self.streams.find(&file));
-                    stream.is_some_and(|stream| self.is_log(stream))
+                SYS_read | SYS_readv | SYS_write | SYS_writev => {
+                    self.file(call).is_ok_and(|file| {
+                        // An eventfd or a timerfd, which only wakes a thread, has no file type.
+                        file.kind() == 0
+                            || self.streams.find(&file).is_some_and(|it| self.is_log(it, streak))
+                    })
                 }
-                number => IDLE_CALLS.contains(&number),
+                number => IDLE_CALLS.contains(&number) && !streak.has_fallback(number),
             };
-            if !is_idle || streak.has_fallback(call.number()) {
+            if !is_idle {
                 self.retries.0.remove(&call.thread);
             }
         }
@@ -80,7 +100,7 @@ impl Kernel {
     pub(super) fn note_served_progress(&mut self, id: Id, served: &Served) {
         let Some(streak) = self.retries.0.get(&id) else { return };
         let is_progress = |entry: &Entry| match entry {
-            Entry::Write(stream, _) => !self.is_log(*stream) || streak.has_fallback(SYS_write),
+            Entry::Write(stream, _) => !self.is_log(*stream, streak),
             Entry::Wake(_) => false,
         };
         // The log lacks the calls of `futex` that wake nobody.
@@ -90,8 +110,17 @@ impl Kernel {
         }
     }
 
-    /// Forgets the refusals of the threads that have ended, or that wait between two steps.
-    pub(super) fn forget_idle_retries(&mut self) {
-        self.retries.0.retain(|id, _| self.threads.get(id).is_some_and(|it| it.waiting.is_none()));
+    /// Notes which of the refused threads have ended or wait, between two steps. A task may move
+    /// from thread to thread, so a wait counts only if no thread polls between its retries.
+    pub(super) fn note_waits_between_retries(&mut self) {
+        let streaks = &mut self.retries.0;
+        streaks.retain(|id, _| self.threads.contains_key(id));
+        let is_busy = |(id, streak): (&Id, &Streak)| {
+            streak.since_wait >= REFUSALS_REPORTED && self.threads[id].waiting.is_none()
+        };
+        if !streaks.iter().any(is_busy) {
+            let waiting = streaks.iter_mut().filter(|(id, _)| self.threads[id].waiting.is_some());
+            waiting.for_each(|(_, streak)| streak.since_wait = 0);
+        }
     }
 }

@@ -25,7 +25,7 @@ impl Kernel {
             self.run_thread(id)?;
         } else {
             self.scheduler.begin_step(&mut self.threads);
-            self.forget_idle_retries();
+            self.note_waits_between_retries();
         }
         let mut ready = Vec::new();
         if let Some((id, _)) = self.stopped.take() {
