@@ -62,7 +62,7 @@ impl State {
         recorded: Option<(&Inputs, &mut Zygotes)>,
     ) -> Vec<Output> {
         let mut launch = launch.clone();
-        (launch.folder, launch.rules) = (self.root.join("node"), Rules::V4);
+        (launch.folder, launch.rules) = (self.root.join("node"), Rules::V5);
         let namespace = Namespace::new("localhost", vec![Mount::new("/node", &launch.folder)]);
         let namespace = namespace.with_private_files(&self.root).unwrap();
         let devices = Devices {
