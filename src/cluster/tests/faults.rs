@@ -137,7 +137,7 @@ fn a_reset_ends_a_connection_and_may_lose_a_response() {
     run(with_kept_connection(true)).assert_violated(property::SERVES_CALLS);
     run(with_retries(1_000 * SECOND)).assert_panics("a retry counts twice");
     let spared = run(with_kept_connection(true).spare_link("s1-c1"));
-    assert!(matches!(spared.verdict(), Verdict::Vacuous { .. }), "{spared}");
+    assert_eq!(spared.verdict(), Verdict::Vacuous, "{spared}");
 }
 
 #[test]

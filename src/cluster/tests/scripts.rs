@@ -85,7 +85,7 @@ fn a_script_fails_as_a_client_does() {
     let cluster = pair().blocking_script(|_| Err::<(), _>("it is wrong"));
     cluster.simulate(0..1).assert_violated(property::CLIENTS_EXIT_WITH_0);
     let idle = pair().blocking_script(|_| ()).simulate(0..1);
-    assert!(matches!(idle.verdict(), Verdict::Vacuous { .. }), "{idle}");
+    assert_eq!(idle.verdict(), Verdict::Vacuous, "{idle}");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_fault_of_the_script_is_no_evidence_of_a_random_one() {
             ask("").await.unwrap();
         });
     let report = cluster.simulate(0..1);
-    assert!(matches!(report.verdict(), Verdict::Vacuous { .. }), "{report}");
+    assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn an_invariant_sees_each_change_and_no_value_of_a_crashed_node() {
 fn an_invariant_without_values_is_vacuous() {
     let cluster = pair().script(async |_| drop(ask("").await));
     let report = cluster.invariant::<String>("never", |_| false).simulate(0..1);
-    assert!(matches!(report.verdict(), Verdict::Vacuous { .. }), "{report}");
+    assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
 }
 
 #[test]

@@ -183,12 +183,11 @@ fn store(object: &str, syncs: bool, bug: &str) {
         let key = if call["f"] == "txn" { &call["value"][0][1] } else { &call["key"] };
         let is_new =
             call["final"] == true && !reads && !state.values.contains_key(&key.to_string());
-        let is_stuck = is_stuck || bug == "full" && is_new;
+        let is_refused = calls > 30 && (call["f"] == "cas" || call["f"] == "dequeue");
+        let is_stuck = is_stuck || bug == "full" && is_new || bug == "refuses" && is_refused;
         if call["f"] == "hang" {
             return Some(Value::Null);
         } else if !has_init || is_stuck || is_late && start.elapsed().as_secs() < 60 {
-            return None;
-        } else if bug == "refuses" && calls > 30 && (call["f"] == "cas" || call["f"] == "dequeue") {
             return None;
         } else if bug == "drops-last" && call["final"] == true && !reads {
             return Some(call["value"].clone());
