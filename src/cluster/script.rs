@@ -1,20 +1,15 @@
 //! The script of a test, which begins and ends faults by itself.
 
-use std::time::Duration;
-
 use seedbed_programs::servers::closures::{Action, Report};
 
 use crate::node;
 use crate::program::strings;
 
-/// The sleep of a script in which the simulation carries out an action.
-const ACTION_TIME: Duration = Duration::from_millis(1);
-
 /// The handle by which a [script](crate::Cluster::script) begins and ends faults.
 ///
-/// Each method takes a simulated millisecond, and has had its effect when it returns. A script ends
-/// only its own faults, so a random one may still keep a node down. The test fails if a name is
-/// unknown.
+/// Each method blocks its thread for up to a simulated millisecond, and has had its effect when it
+/// returns. A script ends only its own faults, so a random one may still keep a node down. The test
+/// fails if a name is unknown.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Script;
@@ -25,7 +20,7 @@ impl Script {
 
     fn act(self, action: Action) {
         node::report(&Report::Script(action));
-        std::thread::sleep(ACTION_TIME);
+        std::io::stdin().read_line(&mut String::new()).expect("the simulation confirms an action");
     }
 
     /// Drops all packets between the nodes of `one` side and those of the `other`, until
@@ -55,8 +50,8 @@ impl Script {
         self.act(Action::Stop(name.into()));
     }
 
-    /// Starts the node `name` after a crash or a stop, and does not wait until it listens. A server
-    /// that is still stopping starts a second after its exit.
+    /// Starts the node `name` after a crash or a stop. This blocks until a stopped server has
+    /// exited, but not until the new process listens.
     pub fn start(self, name: &str) {
         self.act(Action::Start(name.into()));
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
-use seedbed_cluster::{Cluster, CustomFault, Node, Script, Verdict, property};
+use seedbed_cluster::{Cluster, CustomFault, Node, Program, Script, Server, Verdict, property};
 use tokio::time::sleep;
 
 use crate::service::{PORT, ask, ask_at, serve, short};
@@ -74,6 +74,31 @@ fn the_recovery_waits_for_the_script_and_ends_its_faults() {
     };
     with_script(20).simulate(0..1).assert_holds();
     with_script(1_000).simulate(0..1).assert_violated(property::STEPS_END);
+}
+
+#[test]
+fn a_start_follows_the_end_of_a_paused_or_stopping_process() {
+    let slow = Program::words(["sh", "-c", "trap 'sleep 3; exit 0' TERM; sleep 1000 & wait"]);
+    let cluster = pair().server(Server::new(["slow"], slow)).script(async |script| {
+        script.pause("s1");
+        script.crash("s1");
+        script.start("s1");
+        let begin = std::time::Instant::now();
+        script.stop("slow");
+        script.start("slow");
+        assert!(begin.elapsed() >= 3 * SECOND);
+        ask("").await.unwrap();
+    });
+    cluster.simulate(0..1).assert_holds();
+}
+
+#[test]
+fn the_servers_run_through_the_recovery_after_a_script() {
+    let cluster = pair().recovery(10 * SECOND).servers::<()>(["worker"], 0, async |_| {
+        sleep(9 * SECOND).await;
+        panic!("it is late");
+    });
+    cluster.script(async |_| drop(ask("").await)).simulate(0..1).assert_panics("it is late");
 }
 
 #[test]

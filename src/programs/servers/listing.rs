@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::Trace;
 use super::cluster::Cluster;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
-use super::traffic::{Capture, WireEvent};
+use super::traffic::{Capture, Kind, WireEvent};
 use crate::harness::aim;
 use crate::harness::front_end::FrontEnd;
 use crate::harness::show::Selection;
@@ -173,7 +173,7 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
 }
 
 /// The items for the traffic of the selected nodes. Without `--full`, these are the last events up
-/// to the violation, and those of clients take precedence.
+/// to the violation, and the messages of clients take precedence.
 fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<Item> {
     let Capture { mut events, is_partial } = trace.run.traffic.capture();
     events.retain(|event| selection.node.is_none_or(|node| event.link.contains(&node)));
@@ -182,12 +182,13 @@ fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Ve
     events.retain(|event| selection.full || end.is_none_or(|end| event.time <= end));
     let (first, count) = (events.first().map(|event| (event.time, event.after)), events.len());
     if !selection.full && count > TRAFFIC_MAX {
-        let mut excess = count - TRAFFIC_MAX;
-        events.retain(|event| {
-            let is_kept = excess == 0 || event.link.iter().any(|it| cluster.clients().contains(it));
-            excess -= usize::from(!is_kept);
-            is_kept
-        });
+        let is_routine = |it: &WireEvent| matches!(it.kind, Kind::Connects { .. } | Kind::Closes);
+        let is_among_servers =
+            |it: &WireEvent| it.link.iter().all(|node| cluster.servers().contains(node));
+        for is_omitted in [&is_routine as &dyn Fn(&WireEvent) -> bool, &is_among_servers] {
+            let excess = events.len() - TRAFFIC_MAX;
+            events.extract_if(.., |event| is_omitted(event)).take(excess).for_each(drop);
+        }
         events.drain(..events.len().saturating_sub(TRAFFIC_MAX));
     }
     let note = match count - events.len() {

@@ -416,7 +416,7 @@ impl<'a> Simulation<'a> {
             Pending::Preemption { index } => self.arm_preemption(index),
             Pending::FaultBegins { index } => self.begin_planned_fault(index)?,
             Pending::FaultEnds { index } => self.end_fault(index)?,
-            Pending::Script { action } => self.act(&action)?,
+            Pending::Script { action } => self.take_action(action)?,
             Pending::ScriptTimeout { node } => self.check_script(node)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
@@ -498,6 +498,11 @@ impl<'a> Simulation<'a> {
             self.schedule(recovered, Pending::FinalPhase);
         } else {
             self.end_by(recovered + LAST_CALLS);
+        }
+        // The servers may fail after the script's last action, although no client is left.
+        if self.cluster.has_only_script() {
+            self.final_calls.settled = self.final_calls.settled.max(recovered);
+            self.schedule(recovered, Pending::Deadline);
         }
     }
 

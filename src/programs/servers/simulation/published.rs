@@ -50,7 +50,9 @@ impl Simulation<'_> {
                 Ok(Ok(false)) => "is false",
                 Err(_) => "panics",
                 Ok(Err(why)) => {
-                    return Err(Stop::Unusable(format!("the invariant \"{name}\" {why}")));
+                    let seed = self.plan.seed;
+                    let reason = format!("with seed {seed}, the invariant \"{name}\" {why}");
+                    return Err(Stop::Unusable(reason));
                 }
             };
             let reason =

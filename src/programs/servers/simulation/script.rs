@@ -6,13 +6,16 @@ use serde_json::json;
 
 use super::backoff::BACKOFF_MAX;
 use super::life::Transition;
-use super::{Pending, Progress, Simulation, Stop};
-use crate::harness::time::{self, Time};
+use super::{POLL_INTERVAL, Pending, Progress, Simulation, Stop};
+use crate::harness::time::{self, MILLISECOND, Time};
 use crate::harness::verdict::Outcome;
 use crate::servers::closures::Action;
 use crate::servers::faults::Fault;
 use crate::servers::run::Event;
 use crate::servers::targets::{self, Link};
+
+/// The most time from an action until the script goes on.
+const ACTION_TIME: Time = MILLISECOND;
 
 impl Simulation<'_> {
     /// Schedules the start of the script's `node` for the beginning of the load.
@@ -50,11 +53,35 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Carries out an action of the script.
-    pub(super) fn act(&mut self, action: &Action) -> Progress {
+    /// Carries out an action of the script, and tells it so. A start waits until a server that the
+    /// script has stopped has exited, so that the next request can't reach the old process.
+    pub(super) fn take_action(&mut self, action: Action) -> Progress {
+        let Some(script) = self.cluster.script().filter(|_| self.is_script_running()) else {
+            return Ok(());
+        };
+        if let Action::Start(name) = &action
+            && let node = self.target_named(name)?
+            && self.has(&Fault::Stop(node))
+            && self.machines[node].life.is_up()
+        {
+            self.schedule(self.now + POLL_INTERVAL, Pending::Script { action });
+            return Ok(());
+        }
+        self.act(&action)?;
+        self.machines[script].life.process_mut().into_iter().for_each(|it| it.queue("done"));
+        self.wake_by(script, self.now + ACTION_TIME);
+        Ok(())
+    }
+
+    fn act(&mut self, action: &Action) -> Progress {
         let fault = match action {
             Action::Partition(sides) => Fault::Partition(self.links_between(sides)?),
-            Action::Crash(name) => Fault::Crash(self.target_named(name)?),
+            Action::Crash(name) => {
+                // The paused process takes no further step, and its successor is not paused.
+                let node = self.target_named(name)?;
+                self.end_scripted(&|it| *it == Fault::Pause(node))?;
+                Fault::Crash(node)
+            }
             Action::Pause(name) => Fault::Pause(self.target_named(name)?),
             Action::Stop(name) => match self.target_named(name)? {
                 node if self.cluster.servers().contains(&node) => Fault::Stop(node),

@@ -169,6 +169,11 @@ impl Capture {
                 let key = (packet.from.min(packet.to), packet.from.max(packet.to), *epoch);
                 let new = Connection { number: connections.len() + 1, ..Connection::default() };
                 let connection = connections.entry(key).or_insert(new);
+                // A segment that a reset replaces stalls nothing.
+                let stall = event(Some(connection.number), Kind::Stalls);
+                events.pop_if(|it: &mut WireEvent| {
+                    fate == Fate::IsForged && *it == WireEvent { link: it.link, ..stall }
+                });
                 let kinds = connection.follow(sent, segment).into_iter();
                 events.extend(kinds.map(|kind| event(Some(connection.number), kind)));
             } else if let Some(line) = first_line(packet.data()) {
