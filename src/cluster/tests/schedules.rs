@@ -36,6 +36,18 @@ fn preemptions_outlast_the_start_of_a_child_process() {
     cluster.simulate(0..500).assert_panics("[0, 1]");
 }
 
+/// Coverage has seen many loads with another ordering before those of the race.
+#[test]
+#[ignore = "slow"]
+fn a_late_arm_of_a_match_has_its_points() {
+    let cluster = Cluster::blocking_single(|| {
+        let other = AtomicU32::new(0);
+        (0..50).for_each(|_| _ = other.load(std::sync::atomic::Ordering::Relaxed));
+        read_twice();
+    });
+    cluster.simulate(0..500).assert_panics("[0, 1]");
+}
+
 fn wait_for_flag(checks_again: bool) {
     let (flag, changed) = (Mutex::new(false), Condvar::new());
     thread::scope(|scope| {

@@ -89,6 +89,11 @@ impl Symbols {
         self.function_at(address).map(Function::name)
     }
 
+    /// The addresses of the function that has `address`.
+    pub fn extent(&self, address: u64) -> Option<Range<u64>> {
+        self.function_at(address).map(|function| function.addresses.clone())
+    }
+
     /// Whether `address` is in an atomic load or store of Rust that is not inlined.
     pub fn is_in_atomic_access(&self, address: u64) -> bool {
         let name = self.function_at(address).map_or("", |function| &function.mangled_name);

@@ -2,8 +2,8 @@
 //!
 //! When a thread reaches new code, all that must follow is decoded: straight on, through direct
 //! jumps, and into and past calls. Breakpoints catch where it can lead to further code: at both
-//! sides of each branch, and for a while at each indirect jump. So the cost grows with the amount
-//! of code, and not with how long it runs.
+//! sides of each branch, for a while at each indirect jump, and then at the targets of its jump
+//! table. So the cost grows with the amount of code, and not with how long it runs.
 //!
 //! Code that is generated at run time is left out, since its compiler may move or read it.
 
@@ -12,7 +12,7 @@ use std::ops::Range;
 
 use iced_x86::{Decoder, DecoderOptions, Mnemonic};
 
-use super::Target;
+use super::{Target, jump_tables};
 use crate::SiteKind;
 use crate::linux::instruction::{Flow, Instruction, LENGTH_MAX};
 use crate::linux::sites::{Location, is_load, kind_after, kind_of};
@@ -33,7 +33,7 @@ struct IndirectJump {
     targets: u32,
     /// How many more times the jump may lead to known code before its breakpoint is removed.
     misses_left: u32,
-    is_call: bool,
+    flow: Flow,
 }
 
 /// An address from which code is yet to be decoded.
@@ -68,6 +68,8 @@ pub(super) struct Code {
     /// The unknown code to which known code can lead, by its addresses.
     frontier: BTreeMap<u64, Entry>,
     jumps: BTreeMap<u64, IndirectJump>,
+    /// The first addresses of the functions whose jump tables are watched.
+    with_tables: BTreeSet<u64>,
     /// The entries that are decoded before the thread goes on.
     reached: Vec<Entry>,
     /// The instructions that have needed a breakpoint, in this order.
@@ -118,9 +120,26 @@ impl Code {
             jump.targets += 1;
             jump.misses_left =
                 MISSES_MAX.min(MISSES.saturating_mul(jump.targets.saturating_pow(2)));
-            self.reached.push(Entry { address: to, has_known_caller: jump.is_call });
+            self.reached.push(Entry {
+                address: to,
+                has_known_caller: matches!(jump.flow, Flow::IndirectCall),
+            });
         } else {
             jump.misses_left -= 1;
+            if jump.misses_left == 0 && matches!(jump.flow, Flow::IndirectJump) {
+                self.watch_jump_tables(target, from);
+            }
+        }
+    }
+
+    /// Asks for breakpoints at the new targets of the jump tables in the function with `address`.
+    fn watch_jump_tables(&mut self, target: &mut Target<'_>, address: u64) {
+        if let Some(function) = jump_tables::function_around(target, address)
+            && self.with_tables.insert(function.start)
+        {
+            for address in jump_tables::targets(target, &function) {
+                self.watch(target, Entry { address, has_known_caller: false });
+            }
         }
     }
 
@@ -213,7 +232,7 @@ impl Code {
             }
             (Flow::Return, _) if has_known_caller => {}
             (Flow::IndirectCall | Flow::IndirectJump | Flow::Return, _) => {
-                let jump = IndirectJump { targets: 0, misses_left: MISSES, is_call };
+                let jump = IndirectJump { targets: 0, misses_left: MISSES, flow };
                 self.jumps.insert(location.address, jump);
                 self.wanted.push(location);
             }

@@ -4,6 +4,7 @@
 //! as its passes are worth their cost, and `sharing` compares these passes.
 
 mod code;
+mod jump_tables;
 mod sharing;
 
 use std::collections::{BTreeMap, BTreeSet};
