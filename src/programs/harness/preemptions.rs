@@ -159,6 +159,12 @@ impl PreemptionPoints {
         self.instructions.len()
     }
 
+    /// A preemption after the first pass of a wake-up. The wake-ups take turns as `turn` grows.
+    pub fn after_wake_up(&self, turn: usize) -> Option<Preemption> {
+        let site = self.sync.usual_wake_ups().cycle().nth(turn)?;
+        Some(Preemption::new(Some(site.clone()), 0, SHORT_DELAY as u32))
+    }
+
     /// Draws all preemptions of a node that runs one closure. They take at most the time `budget`.
     pub fn draw_for_run(&self, random: &mut Random, budget: Time) -> Vec<Preemption> {
         let mut all = match random.index(10) {

@@ -76,7 +76,8 @@ fn weight(point: &SyncPoint, all: &[SyncPoint]) -> u64 {
 
 impl SyncPoints {
     /// Weighs `all` points. The share of an owner grows with the square root of its points, so that
-    /// an executor does not drown the small crate that runs on it.
+    /// an executor does not drown the small crate that runs on it. A point in a function that a
+    /// smaller crate calls directly weighs as one of that crate, since it ends a window there.
     pub fn new(all: Vec<SyncPoint>) -> SyncPoints {
         let mut totals = BTreeMap::<_, u64>::new();
         for point in &all {
@@ -84,8 +85,10 @@ impl SyncPoints {
         }
         let balanced = |point: &SyncPoint| {
             let owner = owner(&point.site);
+            let caller = point.site.callers.get(usize::from(point.site.is_in_runtime()));
+            let of_caller = caller.and_then(|it| totals.get(&Some(crate_of(it)?)));
             (if owner.is_some() { 4_000 } else { 2_000 }) * weight(point, &all)
-                / (totals[&owner] + SMALL_OWNER).isqrt()
+                / (totals[&owner].min(*of_caller.unwrap_or(&u64::MAX)) + SMALL_OWNER).isqrt()
         };
         SyncPoints { weights: all.iter().map(balanced).collect(), all }
     }
@@ -164,6 +167,13 @@ impl SyncPoints {
         (0..count)
             .filter_map(|_| Some(self.draw_pass(self.draw_point(indices, random)?, random).0))
             .collect()
+    }
+
+    /// The points after the wake-ups that at least a quarter of the coverage runs have had.
+    pub fn usual_wake_ups(&self) -> impl Iterator<Item = &Site> + Clone {
+        let rounds = self.all.iter().map(|point| point.rounds).max().unwrap_or(0);
+        let usual = self.all.iter().filter(move |it| it.follows_wake_up && 4 * it.rounds >= rounds);
+        usual.map(|point| &point.site)
     }
 
     /// Draws a preemption after one in `odds` of the first wake-ups. Linux often lets a thread run

@@ -31,6 +31,10 @@ const STOPS_MAX: u32 = 400_000;
 /// The number of stops after which a stage makes no further run.
 const STAGE_STOPS: u32 = 60_000;
 
+/// One in `WAKE_UP_PERIOD` runs of the later stages has only one preemption, after a wake-up. Under
+/// further ones, the woken thread seldom gets ahead of the one that has woken it.
+const WAKE_UP_PERIOD: u64 = 3;
+
 /// A stage of the coverage of a cluster without a load.
 struct Stage {
     /// The seeds whose runs are covered, with preemptions at the points of the stage before.
@@ -41,9 +45,9 @@ struct Stage {
 
 static ALL_STAGES: [Stage; STAGES] = [
     Stage { covered: 0..3, first_seed: 0 },
-    Stage { covered: 3..13, first_seed: 20 },
-    Stage { covered: 20..36, first_seed: 50 },
-    Stage { covered: 50..80, first_seed: 130 },
+    Stage { covered: 3..18, first_seed: 20 },
+    Stage { covered: 18..42, first_seed: 50 },
+    Stage { covered: 42..78, first_seed: 130 },
 ];
 
 impl Test {
@@ -95,6 +99,19 @@ impl Test {
         plan
     }
 
+    /// Gives the `plan` of a coverage run its preemptions, at the points of the `earlier` stage.
+    fn preempt_for_coverage(&self, plan: &mut Plan, earlier: &Covered) {
+        plan.add_preemptions(&self.cluster, &earlier.points);
+        if plan.seed.is_multiple_of(WAKE_UP_PERIOD)
+            && let Some(first) = plan.preemptions.first_mut()
+            && let Some(points) = earlier.points.get(&self.cluster.nodes[first.node].group)
+            && let Some(preemption) = points.after_wake_up((plan.seed / WAKE_UP_PERIOD) as usize)
+        {
+            first.preemption = preemption;
+            plan.preemptions.truncate(1);
+        }
+    }
+
     fn cover(&self, commands: &Commands, stage: usize) -> Result<Covered, String> {
         let earlier = stage.checked_sub(1).map(|it| self.covered(commands, it)).transpose()?;
         let groups = self.cluster.preempted_nodes().map(|node| self.cluster.nodes[node].group);
@@ -106,7 +123,7 @@ impl Test {
         let mut is_cut = earlier.is_some_and(|earlier| earlier.is_partial);
         for seed in ALL_STAGES[stage].covered.clone() {
             let mut plan = self.plan_of_coverage(seed);
-            earlier.inspect(|earlier| plan.add_preemptions(&self.cluster, &earlier.points));
+            earlier.inspect(|earlier| self.preempt_for_coverage(&mut plan, earlier));
             plan.busy_loops = busy_loops.unwrap_or(plan.busy_loops);
             let (is_within_limits, is_open);
             (all, busy_loops, is_within_limits, is_open) =
