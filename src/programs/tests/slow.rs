@@ -72,6 +72,7 @@ const SLOW: &[&str] = &[
     // races.rs
     "a_race_in_rust_without_a_system_call",
     // recovery.rs
+    "a_server_that_refuses_only_cas_or_dequeue_is_a_violation",
     "a_client_that_is_never_served_is_no_violation",
     "a_cluster_that_does_not_recover_is_saved_and_shrunk",
     "a_failed_dequeue_is_no_sign_of_an_empty_queue",
