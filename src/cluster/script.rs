@@ -1,5 +1,7 @@
 //! The script of a test, which begins and ends faults by itself.
 
+use std::io::{self, BufRead};
+
 use seedbed_programs::servers::closures::{Action, Report};
 
 use crate::node;
@@ -19,8 +21,10 @@ impl Script {
     pub const NAME: &str = "script";
 
     fn act(self, action: Action) {
+        // The lock keeps one thread from taking the confirmation of another's action.
+        let mut confirmations = io::stdin().lock();
         node::report(&Report::Script(action));
-        std::io::stdin().read_line(&mut String::new()).expect("the simulation confirms an action");
+        confirmations.read_line(&mut String::new()).expect("the simulation confirms an action");
     }
 
     /// Drops all packets between the nodes of `one` side and those of the `other`, until
@@ -51,7 +55,8 @@ impl Script {
     }
 
     /// Starts the node `name` after a crash or a stop. This blocks until a stopped server has
-    /// exited, but not until the new process listens.
+    /// exited, but not until the new process listens. A server that outlasts its
+    /// [`ready_timeout`](crate::Server::ready_timeout) is killed, and the test warns of that.
     pub fn start(self, name: &str) {
         self.act(Action::Start(name.into()));
     }

@@ -93,6 +93,19 @@ fn a_start_follows_the_end_of_a_paused_or_stopping_process() {
 }
 
 #[test]
+fn a_server_that_ignores_its_stop_is_killed_with_a_warning() {
+    let deaf = Program::words(["sh", "-c", "trap '' TERM; sleep 1000"]);
+    let cluster = pair().server(Server::new(["deaf"], deaf)).script(async |script| {
+        script.stop("deaf");
+        script.start("deaf");
+        ask("").await.unwrap();
+    });
+    let report = cluster.simulate(0..1);
+    assert_eq!(report.verdict(), Verdict::Holds);
+    assert!(report.to_string().contains("deaf has not exited after a signal"), "{report}");
+}
+
+#[test]
 fn the_servers_run_through_the_recovery_after_a_script() {
     let cluster = pair().recovery(10 * SECOND).servers::<()>(["worker"], 0, async |_| {
         sleep(9 * SECOND).await;

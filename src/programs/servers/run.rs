@@ -189,7 +189,7 @@ pub struct Run {
     /// Whether no client has heard from any server since that server's last start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub are_servers_unheard: bool,
-    /// The servers that still run at the end, although a fault has sent them a signal to stop.
+    /// The servers that have not obeyed a signal to stop, by the end or until they were killed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unstopped: Vec<usize>,
     /// The machine of a fault of the user whose `undo` has not succeeded by the end.

@@ -138,6 +138,7 @@ enum Pending {
     /// An action of the script takes effect, after the packets that the script has sent before it.
     Script {
         action: Action,
+        requested: Time,
     },
     /// The time may be over in which the script had to return.
     ScriptTimeout {
@@ -416,7 +417,7 @@ impl<'a> Simulation<'a> {
             Pending::Preemption { index } => self.arm_preemption(index),
             Pending::FaultBegins { index } => self.begin_planned_fault(index)?,
             Pending::FaultEnds { index } => self.end_fault(index)?,
-            Pending::Script { action } => self.take_action(action)?,
+            Pending::Script { action, requested } => self.take_action(action, requested)?,
             Pending::ScriptTimeout { node } => self.check_script(node)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
@@ -559,7 +560,7 @@ impl<'a> Simulation<'a> {
         for node in (0..self.machines.len()).filter(|_| outages.iter().any(|it| it.was_served)) {
             self.fail_if_unsupported(node, "may be why calls are not served")?;
         }
-        if !outages.is_empty() && outages.iter().all(|it| !it.was_served) {
+        if !outages.is_empty() && !self.run.calls.iter().any(|call| call.has_succeeded()) {
             self.fail_if_retrying()?;
         }
         Ok(outages)
@@ -576,7 +577,7 @@ impl<'a> Simulation<'a> {
             self.run.unflushed = self.unflushed_nodes();
             self.run.are_servers_unheard = self.are_servers_unheard();
             let is_stopping = |it: &usize| matches!(self.machines[*it].life, Life::Stopping(_));
-            self.run.unstopped = self.cluster.servers().filter(is_stopping).collect();
+            self.run.unstopped.extend(self.cluster.servers().filter(is_stopping));
         }
         if self.test.revision >= Revision::LongFaults {
             let is_down = |it: &usize| !self.machines[*it].life.is_up();

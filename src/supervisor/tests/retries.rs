@@ -14,7 +14,7 @@ const ROUNDS: usize = 5_100;
 
 fn probe() {
     let buffers = &mut [IoSliceMut::new(&mut [])];
-    assert_eq!(preadv2(std::io::stdin(), buffers, 0, ReadWriteFlags::empty()), Err(Errno::NOSYS));
+    assert_eq!(preadv2(std::io::stdin(), buffers, 0, ReadWriteFlags::NOWAIT), Err(Errno::NOSYS));
 }
 
 fn launch(rules: Rules, main: fn()) -> Launch {

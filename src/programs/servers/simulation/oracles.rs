@@ -32,7 +32,9 @@ impl Simulation<'_> {
                 return Err(stop);
             }
             Ok(Report::Publish(value)) => self.publish(node, value)?,
-            Ok(Report::Script(action)) => _ = self.schedule(self.now, Pending::Script { action }),
+            Ok(Report::Script(action)) => {
+                _ = self.schedule(self.now, Pending::Script { action, requested: self.now })
+            }
             Ok(Report::Promise(_)) | Err(_) => {
                 return Ok(self.machines[node].stdout == Stdout::Libtest);
             }

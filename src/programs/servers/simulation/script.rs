@@ -55,7 +55,8 @@ impl Simulation<'_> {
 
     /// Carries out an action of the script, and tells it so. A start waits until a server that the
     /// script has stopped has exited, so that the next request can't reach the old process.
-    pub(super) fn take_action(&mut self, action: Action) -> Progress {
+    /// The server gets as long for that as it has for a start, and is then killed.
+    pub(super) fn take_action(&mut self, action: Action, requested: Time) -> Progress {
         let Some(script) = self.cluster.script().filter(|_| self.is_script_running()) else {
             return Ok(());
         };
@@ -64,8 +65,13 @@ impl Simulation<'_> {
             && self.has(&Fault::Stop(node))
             && self.machines[node].life.is_up()
         {
-            self.schedule(self.now + POLL_INTERVAL, Pending::Script { action });
-            return Ok(());
+            let grace = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
+            if self.now < requested + grace {
+                self.schedule(self.now + POLL_INTERVAL, Pending::Script { action, requested });
+                return self.end_scripted(&|it| *it == Fault::Pause(node));
+            }
+            self.run.unstopped.push(node);
+            self.act(&Action::Crash(name.clone()))?;
         }
         self.act(&action)?;
         self.machines[script].life.process_mut().into_iter().for_each(|it| it.queue("done"));

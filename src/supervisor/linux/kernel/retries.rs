@@ -71,6 +71,13 @@ impl Kernel {
         if self.rules < Rules::V5 {
             return;
         }
+        let error = error.filter(|error| match call.number() {
+            // Linux runs out of descriptors, too.
+            SYS_socket => !matches!(error, Errno::EMFILE | Errno::ENFILE),
+            // Without flags, the C library falls back on a call that may not be trapped.
+            SYS_preadv2 | SYS_pwritev2 => call.arguments()[5] != 0,
+            _ => true,
+        });
         if let Some(name) = error.and_then(|it| syscalls::refused_call(call, it, self.rules)) {
             let streak = self.retries.0.entry(call.thread).or_default();
             (streak.name, streak.refused) = (name, call.number());
