@@ -105,10 +105,11 @@ fn a_server_that_refuses_only_cas_or_dequeue_is_a_violation() {
 /// The client makes its final reads while the server is still starting, or also after that.
 fn a_slow_restart_is_no_violation_of_an_own_history() {
     let ok = json!({ "type": "ok", "value": "1" });
-    let write = (json!({ "f": "write", "key": "a", "value": "1" }), ok);
+    let write = (json!({ "f": "write", "key": "a", "value": "1" }), ok.clone());
+    let served = vec![write, (json!({ "f": "read", "key": "a" }), ok)];
     let read = (json!({ "f": "read", "key": "a", "final": true }), json!({ "type": "fail" }));
     for (reads, status, text) in [(5, 3, "gives up before a slow restart"), (11, 1, SERVES_CALLS)] {
-        let calls = [vec![write.clone()], vec![read.clone(); reads]].concat();
+        let calls = [served.clone(), vec![read.clone(); reads]].concat();
         let folder = with_history("kv", "none", "", &calls);
         let [slow, own] = [store_after("test -e log && sleep 7", ""), folder.read("c.toml")];
         let [slow, own] = [&slow, &own].map(|text| text.split_once("[[client]]").unwrap());
