@@ -67,7 +67,6 @@ pub struct Machine<'a> {
 
 pub fn with_machine(disk: fn(&Path) -> io::Result<Disk>, test: impl Fn(&mut Machine<'_>) + Sync) {
     let mut launch = guest(interpret);
-    launch.arguments.push("--include-ignored".into());
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("node");
     fs::create_dir(&folder).unwrap();
