@@ -8,6 +8,7 @@ mod fsync;
 mod hang;
 #[path = "../http.rs"]
 mod http;
+mod notify;
 mod retry;
 mod short_reads;
 mod stock;

@@ -92,25 +92,6 @@ fn a_notification_without_the_lock_is_lost() {
     Cluster::blocking_single(|| notify(true)).simulate(0..500).assert_holds();
 }
 
-/// The task must run before its parent goes on, and then stop before it waits.
-#[test]
-#[ignore = "slow"]
-fn a_task_that_checks_before_it_subscribes_misses_its_notification() {
-    static FLAG: AtomicBool = AtomicBool::new(false);
-    static CHANGED: tokio::sync::Notify = tokio::sync::Notify::const_new();
-    let cluster = Cluster::single(async || {
-        let task = tokio::spawn(async {
-            if !FLAG.load(SeqCst) {
-                CHANGED.notified().await;
-            }
-        });
-        FLAG.store(true, SeqCst);
-        CHANGED.notify_waiters();
-        task.await.unwrap();
-    });
-    cluster.simulate(0..3_000).assert_violated("steps end");
-}
-
 fn reply_within_30_ms() {
     let (sender, receiver) = mpsc::channel();
     thread::spawn(move || sender.send(()));
