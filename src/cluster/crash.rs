@@ -6,6 +6,7 @@ use std::{env, fmt, io};
 
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::package::Package;
+use seedbed_libtest::warning::warn;
 use seedbed_programs::crash::{self, Command, Fault, Options, POINTS_MAX, Test};
 use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::verdict::Verdict;
@@ -15,7 +16,6 @@ use seedbed_support::digest::digest_of;
 use crate::case::Case;
 use crate::fault::FileSystem;
 use crate::node::{self, Main, Node};
-use crate::regressions::warn;
 use crate::{failure, simulation, verdict};
 
 /// The names of the nodes that run the closures of a crash test.

@@ -2,10 +2,13 @@
 
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::variables::{self, Keep};
+use seedbed_libtest::warning::warn;
+use seedbed_programs::harness::regressions::file_name;
 use seedbed_programs::harness::show::{Files, Selection, Show, explanation};
 use seedbed_programs::harness::shrink::{Budget, shrink};
 use seedbed_programs::harness::text::excerpt;
 use seedbed_programs::servers::Trace;
+use seedbed_support::label::Label;
 use seedbed_support::progress::Progress;
 
 use crate::regressions;
@@ -39,40 +42,21 @@ fn heading(simulation: &Simulation, trace: &Trace, source: &Source) -> Option<St
     Some(format!("{what} ({}, {run})", cluster.source.name()))
 }
 
-/// Keeps a failure, and returns the lines that say so. The shrunk run is kept, unless it fails
-/// under less than half of the other schedules, and the `original` fails under more.
-fn keep(
-    simulation: &mut Simulation,
-    shrunk: &Trace,
-    original: Option<&Trace>,
-) -> Result<Vec<String>, String> {
-    let share = |trace: &Trace| simulation.test.share(&simulation.commands, &trace.plan, jobs());
-    let mut best = (shrunk, share(shrunk)?);
-    if let Some(original) = original.filter(|_| 2 * best.1.failures < best.1.schedules) {
-        best =
-            std::cmp::max_by_key((original, share(original)?), best, |(_, share)| share.failures);
-    }
-    let path = regressions::new_path(&simulation.package, &simulation.test, best.0);
-    let sentence = regressions::keep((&mut simulation.test, &simulation.commands), best, &path)?;
-    Ok(vec![format!("kept:    {}", quoted_path(&path)), format!("         {sentence}")])
-}
-
 /// Saves `trace`, and returns the lines with its files and with the commands that take it.
 fn save(simulation: &Simulation, trace: &Trace, test: &TestCommand) -> Result<Vec<String>, String> {
-    let name = regressions::stem(&simulation.test, trace) + ".json";
+    let name = file_name(&simulation.test, trace);
     let path = simulation.package.failures().join(name);
     let files = Files::save(&simulation.test, &simulation.commands, trace, &path, None)?;
     let replay = format!("SEEDBED_REPLAY={} {test}", quoted_path(&path));
     let node = simulation.test.cluster.name_of(trace.run.failed_node.unwrap_or(0));
-    let mut lines = vec![format!("trace:   {}", quoted_path(&path))];
-    lines.extend(files.page.map(|page| format!("view:    {}", quoted_path(&page))));
-    lines.push(format!("replay:  {replay}"));
-    lines.push(format!("debug:   RUST_BACKTRACE=1 {CORE_VARIABLE}={node} {replay}"));
+    let mut lines = files.lines(quoted_path);
+    lines.push(Label::Replay.line(&replay));
+    lines.push(Label::Debug.line(&format!("RUST_BACKTRACE=1 {CORE_VARIABLE}={node} {replay}")));
     Ok(lines)
 }
 
 /// The message of a test that fails with `finding`.
-pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
+pub(crate) fn message(simulation: &Simulation, finding: Finding) -> String {
     let Finding { verdict, heading: summary, mut notes, trace, source } = finding;
     let Some(mut trace) = trace.filter(|_| verdict.status() != 0) else {
         return text(&summary, &notes, &[]);
@@ -80,15 +64,9 @@ pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
     let (is_violated, is_replay) =
         (verdict.violation().is_some(), matches!(source, Source::Replay(_)));
     let is_small = matches!(source, Source::Kept(_)) && trace.plan.calls.len() <= SMALL;
-    let original = (is_violated && !is_replay && !is_small).then(|| {
-        let Trace { from, verdict, plan, run, .. } = &trace;
-        Trace::stored(from.clone(), verdict.clone(), plan.clone(), run.clone())
-    });
+    let original = (is_violated && !is_replay && !is_small).then(|| trace.plan.clone());
     if original.is_some() {
-        regressions::warn(&format!(
-            "`{}` fails, and its run is being shrunk",
-            simulation.origin.name
-        ));
+        warn(&format!("`{}` fails, and its run is being shrunk", simulation.origin.name));
         let budget = Budget { steps: SHRINKING_STEPS, jobs: jobs(), progress: &Progress::hidden() };
         notes.push(match shrink(&simulation.test, &simulation.commands, &mut trace, budget) {
             Ok(shrinking) => shrinking.to_string(),
@@ -105,9 +83,16 @@ pub(crate) fn message(simulation: &mut Simulation, finding: Finding) -> String {
     let mut advice = save(simulation, &trace, &command).unwrap_or_else(|reason| vec![reason]);
     if is_violated && !matches!(source, Source::Kept(_)) {
         advice.extend(match variables::keep() {
-            Keep::Failures => keep(simulation, &trace, original.as_ref())
-                .unwrap_or_else(|reason| vec![format!("the trace is not kept: {reason}")]),
-            _ => vec![format!("keep it: {}SEEDBED_KEEP=1 {command}", source.variables())],
+            Keep::Failures => {
+                let folder = regressions::folder(&simulation.package);
+                match simulation.replayer().keep(&trace, original.as_ref(), &folder) {
+                    Ok(kept) => kept.lines(quoted_path),
+                    Err(reason) => vec![format!("the trace is not kept: {reason}")],
+                }
+            }
+            _ => {
+                vec![Label::KeepIt.line(&format!("{}SEEDBED_KEEP=1 {command}", source.variables()))]
+            }
         });
     }
     let mut lines = simulation.test.listing(&trace, &Selection::all(is_replay));

@@ -2,13 +2,14 @@
 
 use std::fmt;
 
+use seedbed_libtest::warning::warn;
 use seedbed_programs::harness::show::{Selection, Show, explanation};
 use seedbed_programs::harness::verdict::Verdict;
 
 use crate::case::Case;
 use crate::definition::Definition;
 use crate::simulation::{self, Finding, Seeds, Simulation, Source};
-use crate::{failure, regressions, verdict};
+use crate::{failure, verdict};
 
 /// What the runs of a cluster have shown. If a test neither asserts anything about it nor reads its
 /// [`verdict`](Report::verdict), dropping it [asserts that it holds](Report::assert_holds).
@@ -105,18 +106,18 @@ impl Report {
     /// Ends the test case. A failure's message begins with `expectation`.
     #[track_caller]
     fn assert(&mut self, is_expected: &dyn Fn(&Finding) -> bool, expectation: &str) {
-        let Some((case, mut simulation, finding)) = self.result.take().map(|parts| *parts) else {
+        let Some((case, simulation, finding)) = self.result.take().map(|parts| *parts) else {
             return;
         };
         if !is_expected(&finding) {
-            case.fail(&format!("{expectation}{}", failure::message(&mut simulation, finding)));
+            case.fail(&format!("{expectation}{}", failure::message(&simulation, finding)));
         }
         case.end(None);
         let Finding { heading, notes, trace, source, .. } = &finding;
         match (source, trace) {
             (Source::Replay(_), Some(trace)) => {
                 let listing = simulation.test.listing(trace, &Selection::all(true));
-                regressions::warn(&failure::text(heading, notes, &listing));
+                warn(&failure::text(heading, notes, &listing));
             }
             _ => println!("{}", failure::text(heading, notes, &[])),
         }

@@ -10,27 +10,25 @@ use seedbed_libtest::commands::quoted_path;
 use seedbed_libtest::listed_tests;
 use seedbed_libtest::package::{self, Package};
 use seedbed_libtest::variables::{self, Keep};
+use seedbed_libtest::warning::warn;
 use seedbed_programs::harness::campaign::{self, Campaign};
+use seedbed_programs::harness::regressions::{Replayed, file_name};
 use seedbed_programs::harness::report::notes_on;
+use seedbed_programs::harness::schedules::{Replayer, Reschedule, Search};
 use seedbed_programs::harness::show::Show;
 use seedbed_programs::harness::store::Saved;
 use seedbed_programs::harness::summary::Summarize;
 use seedbed_programs::harness::test::Test as _;
 use seedbed_programs::harness::verdict::Verdict;
-use seedbed_programs::servers::schedules::Share;
 use seedbed_programs::servers::{Commands, Origin, Test, Trace};
 use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
 use crate::definition::Definition;
-use crate::regressions::{self, Files, warn};
+use crate::regressions::{self, Files};
 
 /// The variable that asks a replay for the core file of a node.
 pub(crate) const CORE_VARIABLE: &str = "SEEDBED_CORE";
-
-/// The number of other schedules that a replay tries, if its own has no violation any more and its
-/// trace does not say how many it needs.
-const REPLAY_SCHEDULES: u32 = 32;
 
 /// The number of simulations that this process has.
 static SIMULATIONS: AtomicUsize = AtomicUsize::new(0);
@@ -220,40 +218,8 @@ impl Simulation {
         Ok(Finding { verdict, heading, notes, trace: campaign.shown, source })
     }
 
-    /// The number of other schedules under which the plan of `saved` is replayed.
-    fn schedules_for(&self, saved: &Saved<Test>) -> Result<u32, String> {
-        let measured = share_of(saved).map_or(REPLAY_SCHEDULES, Share::needed);
-        let for_lost = self.test.schedules_for_lost_points(&self.commands, &saved.trace.plan)?;
-        Ok(measured.max(for_lost.unwrap_or(0)))
-    }
-
-    /// Runs the plan of `saved` under the schedules up to `last`. Returns the first run that is
-    /// violated or incomplete, or else the best one that is not.
-    fn search(&self, saved: &Saved<Test>, last: u32) -> Result<Trace, String> {
-        let rank = |trace: &Trace| (has_failed(trace), self.has_evidence(trace));
-        let mut shown: Option<Trace> = None;
-        let (what, how) = ((&self.commands, &saved.trace.plan), (0..last + 1, jobs()));
-        self.test.run_schedules(what, how, &mut |trace| {
-            let goes_on = !has_failed(&trace);
-            if Some(rank(&trace)) > shown.as_ref().map(rank) {
-                shown = Some(trace);
-            }
-            goes_on
-        })?;
-        shown.ok_or_else(|| "the replay is interrupted".to_owned())
-    }
-
-    /// Whether a replayed run could have shown its bug: a step has succeeded, and after faults a
-    /// final one has. A plan without steps needs none. An invariant needs a published value.
-    fn has_evidence(&self, Trace { plan, run, .. }: &Trace) -> bool {
-        if !self.test.invariants.is_empty() && run.publications().next().is_none() {
-            return false;
-        }
-        let has_faults = plan.kinds_of_faults().next().is_some();
-        let needs_final = has_faults && !self.test.cluster.may_stay_unavailable;
-        let mut successes = run.calls.iter().filter(|call| call.has_succeeded());
-        run.calls.is_empty() && !needs_final
-            || successes.any(|call| call.is_final() || !needs_final)
+    pub fn replayer(&self) -> Replayer<'_, Test> {
+        Replayer { test: &self.test, programs: &self.commands, jobs: jobs() }
     }
 
     fn finding(&self, trace: Trace, notes: Vec<String>, source: Source) -> Finding {
@@ -264,29 +230,21 @@ impl Simulation {
     /// Replays a regression trace under as many schedules as it needs; `None` if none fails.
     fn replay_regression(&self, path: &Path) -> Result<Option<Finding>, String> {
         let saved = Saved::read(path).ok_or_else(|| format!("{} is gone", path.display()))??;
-        regressions::check_fit(&self.test, &saved, path)?;
-        let schedules = self.schedules_for(&saved)?;
-        let trace = self.search(&saved, schedules)?;
-        if !has_failed(&trace) && !self.has_evidence(&trace) {
-            return Err(format!(
+        match self.replayer().replay(&saved)? {
+            Replayed::Passes { doubts, .. } => {
+                doubts.iter().for_each(|doubt| warn(&format!("{} {doubt}", path.display())));
+                Ok(None)
+            }
+            Replayed::Fails(trace) => {
+                Ok(Some(self.finding(*trace, Vec::new(), Source::Kept(path.to_owned()))))
+            }
+            Replayed::TestsNothing => Err(format!(
                 "{} no longer tests anything: its last steps are not ok. Find its failure again, \
                  or delete it",
                 path.display()
-            ));
+            )),
+            Replayed::Misfit(misfit) => Err(regressions::refusal(path, &misfit)),
         }
-        if !has_failed(&trace)
-            && self.test.schedules_for_lost_points(&self.commands, &saved.trace.plan)?.is_some()
-        {
-            warn(&format!(
-                "{} may miss its bug: it preempts a thread in code that is not found in this \
-                 build. It passes under {schedules} schedules with similar instructions. If your \
-                 fix has removed that code, delete the trace; otherwise use the profile in which \
-                 it was kept",
-                path.display()
-            ));
-        }
-        let source = Source::Kept(path.to_owned());
-        Ok(has_failed(&trace).then(|| self.finding(trace, Vec::new(), source)))
     }
 
     /// Replays the traces of other clusters that fit this one; `None` if none fails. An edit may
@@ -297,11 +255,11 @@ impl Simulation {
             // A cluster that tolerates fewer faults at once need not survive those of another.
             let has_same_targets =
                 saved.test.settings().nemesis_targets == self.test.settings().nemesis_targets;
-            if has_same_targets && regressions::check_fit(&self.test, &saved, path).is_ok() {
-                let trace = self.search(&saved, self.schedules_for(&saved)?)?;
-                if trace.property().is_some() {
-                    return Ok(Some(self.finding(trace, Vec::new(), Source::Kept(path.clone()))));
-                }
+            if has_same_targets
+                && let Replayed::Fails(trace) = self.replayer().replay(&saved)?
+                && trace.property().is_some()
+            {
+                return Ok(Some(self.finding(*trace, Vec::new(), Source::Kept(path.clone()))));
             }
         }
         Ok(None)
@@ -315,9 +273,9 @@ impl Simulation {
         trace.from.clone_from(&saved.trace.from);
         let mut notes = Vec::new();
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
-            let schedules = self.schedules_for(saved)?;
-            trace = self.search(saved, schedules)?;
-            if has_failed(&trace) {
+            let Search { trace: found, schedules, .. } = self.replayer().search(saved)?;
+            trace = found;
+            if trace.has_failed() {
                 notes.push("the recorded schedule passes now, but this one does not".to_owned());
             } else {
                 notes.push(format!(
@@ -325,7 +283,7 @@ impl Simulation {
                      even under {schedules} other schedules"
                 ));
                 // A shrunk plan may have too few steps for a pass.
-                if self.has_evidence(&trace) {
+                if self.test.has_evidence(&trace) {
                     trace.verdict = Verdict::Holds;
                 }
             }
@@ -342,7 +300,7 @@ impl Simulation {
 
     /// Keeps the trace that `SEEDBED_KEEP` names as one of this cluster, if it is of a cluster at
     /// the same position in its test.
-    fn assign_requested(&mut self) -> Result<(), String> {
+    fn assign_requested(&self) -> Result<(), String> {
         let Keep::File(path) = variables::keep() else { return Ok(()) };
         let source = self.package.existing(&path);
         let Some(saved) = read_requested("SEEDBED_KEEP", &source)? else { return Ok(()) };
@@ -350,25 +308,13 @@ impl Simulation {
             return Ok(());
         }
         regressions::check_fit(&self.test, &saved, &source)?;
-        let measure = || self.test.share(&self.commands, &saved.trace.plan, jobs());
-        let share = share_of(&saved).map_or_else(measure, Ok)?;
+        let share = saved.share.map_or_else(|| self.replayer().share(&saved.trace), Ok)?;
         let path = match regressions::is_kept(&self.package, &source) {
             true => source,
-            false => regressions::new_path(&self.package, &self.test, &saved.trace),
+            false => regressions::folder(&self.package).join(file_name(&self.test, &saved.trace)),
         };
-        let sentence =
-            regressions::keep((&mut self.test, &self.commands), (&saved.trace, share), &path)?;
-        warn(&format!("{} is kept for `{}`. {sentence}", path.display(), self.origin.name));
+        let kept = self.replayer().keep_at(&saved.trace, share, path)?;
+        warn(&format!("{} is kept for `{}`. {share}", kept.path.display(), self.origin.name));
         Ok(())
     }
-}
-
-/// Under how many other schedules a trace has failed, if it has been kept.
-fn share_of(saved: &Saved<Test>) -> Option<Share> {
-    saved.test.origin.as_ref()?.share
-}
-
-/// Whether a run is violated or incomplete.
-fn has_failed(trace: &Trace) -> bool {
-    matches!(trace.verdict, Verdict::Violated(_) | Verdict::Incomplete { .. })
 }

@@ -11,6 +11,8 @@ pub mod commands;
 pub mod junit;
 pub mod listed_tests;
 pub mod manifest;
+pub mod ownership;
 pub mod package;
 pub mod run_of;
 pub mod variables;
+pub mod warning;

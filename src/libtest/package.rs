@@ -6,6 +6,7 @@
 
 use std::path::{Path, PathBuf};
 
+pub use seedbed_support::corpus::default_corpus;
 use seedbed_support::output::FAILURES;
 
 use super::manifest::Manifest;
@@ -98,11 +99,6 @@ impl Package {
     pub fn failures(&self) -> PathBuf {
         self.in_root(Path::new(FAILURES))
     }
-}
-
-/// The folder of the regression traces, below the folder of a package.
-pub fn default_corpus() -> PathBuf {
-    Path::new("reports").join("regressions")
 }
 
 /// Whether cargo has built this program for `cargo test`. Only such a program is run under a name

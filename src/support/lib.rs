@@ -6,6 +6,8 @@
 #[doc(hidden)]
 pub mod allocator;
 #[doc(hidden)]
+pub mod corpus;
+#[doc(hidden)]
 pub mod delta;
 pub mod digest;
 #[doc(hidden)]
@@ -14,6 +16,8 @@ pub mod in_order;
 #[doc(hidden)]
 pub mod interner;
 pub mod interrupt;
+#[doc(hidden)]
+pub mod label;
 #[doc(hidden)]
 pub mod limit;
 pub mod markup;

@@ -10,6 +10,8 @@
 //! | `store::Store` | writes and reads the file of a trace |
 //! | `shard::Divide` | identifies the shards of one test |
 //! | `show::Show` | puts a run into words, and into a page |
+//! | `schedules::Reschedule` | runs a plan under another schedule |
+//! | `regressions::Keep` | names its regression traces, and tells whether one fits |
 //!
 //! `Report::of_seeds` runs a test, and `Replay::of` a saved trace. Both return typed results, and
 //! print nothing.
@@ -27,8 +29,9 @@
 //! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
-//! | `local_paths`, `store`, `shard` | files |
+//! | `local_paths`, `share`, `store`, `shard` | files |
 //! | `switches`, `show`, `report`, `keep_going`, `replay` | results for users |
+//! | `schedules`, `regressions` | failures that users keep |
 
 pub mod aim;
 pub mod campaign;
@@ -51,11 +54,14 @@ pub mod points;
 pub mod preemptions;
 pub mod queue;
 pub mod random;
+pub mod regressions;
 pub mod replay;
 pub mod report;
+pub mod schedules;
 pub mod scratch;
 pub mod settings;
 pub mod shard;
+pub mod share;
 pub mod show;
 pub mod shrink;
 pub mod stacks;

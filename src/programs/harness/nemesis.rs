@@ -18,14 +18,6 @@ use super::time::{self, Time};
 const SKEW_MAX_MILLISECONDS: u64 = 1_000;
 const JUMP_MAX_MILLISECONDS: u64 = 10_000;
 
-/// The kinds of partition that Maelstrom makes.
-const USUAL_PARTITIONS: &[PartitionShape] = &[
-    PartitionShape::Isolate,
-    PartitionShape::Split,
-    PartitionShape::Ring,
-    PartitionShape::MinorityThird,
-];
-
 /// A fault among nodes that are numbered from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -198,8 +190,7 @@ pub fn needs_more_nodes(settings: &Settings, kind: Nemesis) -> bool {
 
 /// Draws a partition of one of the requested shapes; `None` if there are too few nodes for any.
 fn partition(settings: &Settings, random: &mut Random) -> Option<Partition> {
-    let asked = &settings.partition_kinds[..];
-    let shapes = if asked.is_empty() { USUAL_PARTITIONS } else { asked };
+    let shapes = settings.partition_shapes();
     let candidates = shapes.iter().filter_map(|shape| shaped(*shape, settings.node_count, random));
     let candidates = Vec::from_iter(candidates);
     candidates.get(random.index(candidates.len())).copied()

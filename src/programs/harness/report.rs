@@ -23,6 +23,8 @@ pub struct Report<'a, T: Show> {
     pub notes: Vec<String>,
     /// What shrinking has achieved, once the failure has been shrunk.
     pub shrinking: Option<Shrinking>,
+    /// The plan that the failure had before it was shrunk.
+    pub original: Option<T::Plan>,
     /// Where the shown trace was saved, once it has been.
     pub files: Option<Files>,
 }
@@ -70,7 +72,7 @@ impl<'a, T: Show> Report<'a, T> {
         {
             notes.push(format!("each seed has given the same run {runs} times"));
         }
-        Ok(Report { test, programs, campaign, notes, shrinking: None, files: None })
+        Ok(Report { test, programs, campaign, notes, shrinking: None, original: None, files: None })
     }
 
     /// The verdict on all seeds together.
@@ -85,9 +87,11 @@ impl<'a, T: Show> Report<'a, T> {
         if trace.property().is_none() || !is_repeated || budget.steps == 0 {
             return;
         }
+        let original = trace.plan.clone();
         match shrink(self.test, self.programs, trace, budget) {
             Ok(shrinking) => {
                 self.shrinking = Some(shrinking);
+                self.original = Some(original);
                 // The times and lines in the reason must be those of the saved files.
                 self.campaign.summary.totals.ending = Some(trace.verdict.clone());
                 self.notes.extend(self.test.advice(trace));

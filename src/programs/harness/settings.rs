@@ -125,8 +125,16 @@ pub enum PartitionShape {
     OneWay,
 }
 
+/// The kinds of partition that Maelstrom makes.
+const USUAL_PARTITIONS: &[PartitionShape] = &[
+    PartitionShape::Isolate,
+    PartitionShape::Split,
+    PartitionShape::Ring,
+    PartitionShape::MinorityThird,
+];
+
 /// The nodes that a crash, a power loss or a pause hits together.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 pub enum Target {
@@ -422,6 +430,16 @@ impl Settings {
     /// Whether any kind of fault is planned with an end, so that it can be prolonged.
     pub fn can_have_long_faults(&self) -> bool {
         self.nemesis.iter().any(|kind| !matches!(kind, Nemesis::ClockSkew | Nemesis::DiskError))
+    }
+
+    /// The kinds of partition that may happen.
+    pub fn partition_shapes(&self) -> &[PartitionShape] {
+        if self.partition_kinds.is_empty() { USUAL_PARTITIONS } else { &self.partition_kinds }
+    }
+
+    /// The largest group of nodes that a crash, a power loss or a pause may hit.
+    pub fn most_targets(&self) -> Target {
+        self.nemesis_targets.iter().copied().max().unwrap_or(Target::All)
     }
 
     /// Whether nodes crash, lose power or pause.

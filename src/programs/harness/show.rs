@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use seedbed_support::label::Label;
 use seedbed_support::output::unwritable;
 use serde_json::{Value, json};
 
@@ -111,6 +112,14 @@ impl Files {
         json!({ "trace": self.trace.to_string_lossy(), "page": page, "history": history })
     }
 
+    /// The lines of a report that name the trace and its page. `quote` makes a path one word of a
+    /// shell.
+    pub fn lines(&self, quote: fn(&Path) -> String) -> Vec<String> {
+        let mut lines = vec![Label::Trace.line(&quote(&self.trace))];
+        lines.extend(self.page.iter().map(|page| Label::View.line(&quote(page))));
+        lines
+    }
+
     /// The paths at which a trace that is saved at `path` gets its files, at most. `page` is the
     /// path of the page, unless that is beside the trace.
     pub fn paths(path: &Path, page: Option<&Path>) -> [PathBuf; 3] {
@@ -127,7 +136,7 @@ impl Files {
         path: &Path,
         page: Option<&Path>,
     ) -> Result<Files, String> {
-        let text = test.store(programs, trace).map_err(|error| unwritable(path, &error))?;
+        let text = test.store(programs, trace, None).map_err(|error| unwritable(path, &error))?;
         write(path, &(text + "\n"))?;
         let [_, page_path, history_path] = Files::paths(path, page);
         let page = (page.is_some() || T::gets_page(trace)).then_some(page_path);

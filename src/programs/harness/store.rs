@@ -13,6 +13,7 @@ use serde_json::value::RawValue;
 
 use super::local_paths::with_local_paths;
 use super::preemptions::{PlannedPreemption, PreemptionPoints};
+use super::share::Share;
 use super::test::{Test, Trace};
 use super::text::excerpt;
 
@@ -64,8 +65,14 @@ pub trait Store: Test {
     /// What a file records of the programs, so that a replay can tell whether they have changed.
     type Build;
 
-    /// The text of a trace's file, which has placeholders for the paths of this machine.
-    fn store(&self, programs: &Self::Programs, trace: &Trace<Self>) -> serde_json::Result<String>;
+    /// The text of a trace's file, which has placeholders for the paths of this machine. Only a
+    /// regression trace has a `share`.
+    fn store(
+        &self,
+        programs: &Self::Programs,
+        trace: &Trace<Self>,
+        share: Option<Share>,
+    ) -> serde_json::Result<String>;
 
     /// Rebuilds the test and the trace of a file, and checks that they fit. This runs nothing.
     fn load(file: Self::File) -> Result<Saved<Self>, String>;
@@ -105,6 +112,8 @@ pub struct Saved<T: Store> {
     /// What the file records of the programs, by which a replay tells whether they have changed.
     pub build: T::Build,
     pub trace: Trace<T>,
+    /// For a regression trace, under how many other schedules it has failed when it was kept.
+    pub share: Option<Share>,
 }
 
 impl<T: Store> Saved<T> {

@@ -120,6 +120,11 @@ impl<T: Test> Trace<T> {
         self.verdict.violation().map(|violation| violation.property.as_str())
     }
 
+    /// Whether the run is violated or incomplete.
+    pub fn has_failed(&self) -> bool {
+        matches!(self.verdict, Verdict::Violated(_) | Verdict::Incomplete { .. })
+    }
+
     /// The indices of the calls that contradict each other.
     pub fn core(&self) -> &[usize] {
         self.verdict.violation().map_or(&[], |violation| &violation.calls)

@@ -52,7 +52,7 @@
 //! | `run`, `network`, `simulation` | the record of a run, and the event loop that makes it |
 //! | `history`, `skip`, `findings`, `verdict` | what a run shows |
 //! | `statistics`, `summary` | what a range of seeds shows |
-//! | `trace`, `shrink`, `show` | counterexamples, and how they are shown |
+//! | `trace`, `shrink`, `show`, `regressions` | counterexamples, and how they are shown |
 
 mod findings;
 mod history;
@@ -62,6 +62,7 @@ mod message;
 mod network;
 mod plan;
 mod program;
+mod regressions;
 mod revision;
 mod run;
 mod runtimes;

@@ -16,6 +16,7 @@ use crate::harness::limits::Limits;
 use crate::harness::local_paths::without_local_paths;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::settings::{RulesMarker, Settings};
+use crate::harness::share::Share;
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::verdict::{Outcome, Verdict};
 
@@ -29,6 +30,9 @@ use crate::harness::verdict::{Outcome, Verdict};
 pub struct File<P, R> {
     /// The version of the file's format.
     program_trace_version: u32,
+    /// For a regression trace, under how many other schedules it has failed when it was kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    share: Option<Share>,
     command: Vec<String>,
     /// The SHA-256 of the executable and its arguments.
     digest: String,
@@ -89,9 +93,15 @@ impl Store for Test {
     /// The digest of the program.
     type Build = String;
 
-    fn store(&self, program: &Program, trace: &Trace) -> serde_json::Result<String> {
+    fn store(
+        &self,
+        program: &Program,
+        trace: &Trace,
+        share: Option<Share>,
+    ) -> serde_json::Result<String> {
         let json = serde_json::to_string_pretty(&File {
             program_trace_version: Self::FORMAT.version,
+            share,
             command: self.command.clone(),
             digest: program.digest.clone(),
             memory_max: self.limits.memory_max,
@@ -111,7 +121,7 @@ impl Store for Test {
     fn load(file: Self::File) -> Result<Saved<Test>, String> {
         let revision = file.revision()?;
         let limits = Limits::stored(file.memory_max, file.cpu_max);
-        let File { command, digest, mode, from, verdict, settings, plan, run, .. } = file;
+        let File { command, digest, mode, from, verdict, settings, plan, run, share, .. } = file;
         let test = Test { revision, ..Test::new(command, settings, limits, mode)? };
         let trace = Trace::stored(from, verdict, plan, run);
         let is_valid = trace.plan.is_valid()
@@ -119,7 +129,11 @@ impl Store for Test {
             && trace.run.names == test.settings.node_names.first(trace.plan.nodes)
             && trace.core().iter().all(|call| *call < trace.run.calls.len());
         let invalid = "the trace is damaged: a node, call, step or time in it is out of range";
-        if is_valid { Ok(Saved { test, build: digest, trace }) } else { Err(invalid.to_owned()) }
+        if is_valid {
+            Ok(Saved { test, build: digest, trace, share })
+        } else {
+            Err(invalid.to_owned())
+        }
     }
 
     fn command(&self) -> Vec<String> {

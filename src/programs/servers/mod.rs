@@ -43,7 +43,7 @@
 //! | `host`, `setup` | the programs and their folders |
 //! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
 //! | `history`, `verdict`, `summary` | what a run shows, and a range of seeds |
-//! | `schedules`, `trace`, `shrink` | counterexamples |
+//! | `trace`, `shrink`, `regressions` | counterexamples |
 //! | `listing`, `difference`, `page`, `show` | how a trace is shown |
 
 mod assertions;
@@ -67,9 +67,9 @@ mod plan;
 mod program;
 pub mod properties;
 mod recovery;
+mod regressions;
 mod revision;
 mod run;
-pub mod schedules;
 mod setup;
 mod show;
 mod shrink;

@@ -9,12 +9,12 @@ use super::cluster::{Cluster, Source};
 use super::host::{self, Commands};
 use super::revision::Revision;
 use super::run::Run;
-use super::schedules::Share;
 use super::{Test, Trace};
 use crate::harness::limits::Limits;
 use crate::harness::local_paths::without_local_paths;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::settings::Settings;
+use crate::harness::share::Share;
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::summary::Digests;
 use crate::harness::verdict::Outcome;
@@ -41,6 +41,9 @@ pub struct File<T> {
     cluster_trace_version: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     test: Option<Origin>,
+    /// For a regression trace without a `test`, under how many other schedules it has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    share: Option<Share>,
     /// The cluster file, with its `--set` options.
     file: Source,
     settings: Settings,
@@ -65,11 +68,17 @@ impl Store for Test {
     type File = File<Trace>;
     type Build = Digests;
 
-    fn store(&self, _: &Commands, trace: &Trace) -> serde_json::Result<String> {
+    fn store(
+        &self,
+        _: &Commands,
+        trace: &Trace,
+        share: Option<Share>,
+    ) -> serde_json::Result<String> {
         let nodes = self.cluster.nodes.iter();
         let json = serde_json::to_string_pretty(&File {
             cluster_trace_version: Self::FORMAT.version,
-            test: self.origin.clone(),
+            test: self.origin.clone().map(|origin| Origin { share, ..origin }),
+            share: share.filter(|_| self.origin.is_none()),
             file: self.cluster.source.clone(),
             settings: self.settings.clone(),
             memory_max: self.limits.memory_max,
@@ -86,6 +95,7 @@ impl Store for Test {
 
     fn load(file: File<Trace>) -> Result<Saved<Test>, String> {
         let limits = Limits::stored(file.memory_max, file.cpu_max);
+        let share = file.test.as_ref().map_or(file.share, |origin| origin.share);
         let File {
             file: source,
             test: origin,
@@ -109,7 +119,7 @@ impl Store for Test {
             return Err("the trace is damaged: a node, call or time in it is out of range".into());
         }
         let test = Test { revision, origin, ..Test::new(cluster, settings, limits)? };
-        Ok(Saved { test, build: digests, trace })
+        Ok(Saved { test, build: digests, trace, share })
     }
 
     /// The path of the cluster's file, and its `--set` options.

@@ -10,7 +10,7 @@ mod replay;
 #[cfg(feature = "cli")]
 pub(crate) use files::portable;
 pub use files::{FOLDER, file_name, files};
-pub(crate) use files::{contents, free_path, stem_with_digest};
+pub(crate) use files::{free_path, stem_with_digest};
 #[doc(hidden)]
 pub use replay::TestEffect;
 pub(crate) use replay::{Gap, Outcome, replay};
@@ -18,6 +18,7 @@ pub(crate) use seedbed_libtest::package::default_corpus as default_folder;
 
 use std::path::Path;
 
+use seedbed_support::corpus::RESTORE;
 use seedbed_support::spelling::closest;
 
 use crate::run::clockless::WITHOUT_CLOCKS;
@@ -109,7 +110,7 @@ pub(crate) fn has_protocol_of(catalogue: &[AnyScenario], file: &Trace) -> bool {
 
 /// The failure for a file of the corpus that can't be read as a trace.
 pub(crate) fn unreadable(path: &Path, error: &BadTrace) -> Regressed {
-    let next = "restore it from version control, or delete it".to_owned();
+    let next = RESTORE.to_owned();
     Regressed { file: path.display().to_string(), reason: error.without_file(), next }
 }
 

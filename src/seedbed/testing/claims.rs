@@ -14,7 +14,9 @@ use std::path::{Path, PathBuf};
 use seedbed_libtest::commands::{quoted, quoted_path};
 use seedbed_libtest::listed_tests;
 use seedbed_libtest::manifest::{self, Manifest};
-use seedbed_libtest::package::{self, is_locked};
+use seedbed_libtest::ownership::{Ownership, TestName};
+use seedbed_libtest::package;
+use seedbed_support::corpus;
 use seedbed_support::text::without_bom;
 
 use crate::report::regressions;
@@ -72,7 +74,7 @@ impl<'a> TestScenarios<'a> {
         let assigned = self.assign_requested();
         let mut claims = Vec::new();
         for folder in &self.corpora {
-            let contents = regressions::contents(folder);
+            let contents = corpus::contents(folder);
             contents.others.iter().for_each(|path| warn_if_overlooked(path));
             for path in contents.traces {
                 if !assigned.as_ref().is_some_and(|other| is_same_file(&path, other)) {
@@ -189,26 +191,19 @@ impl<'a> TestScenarios<'a> {
 
     fn relation<'f>(&self, path: &Path, file: &'f Trace) -> Relation<'f> {
         let Some(owner) = &file.test else { return Relation::Nobody };
-        if self.owns(file) {
-            return if package::is_doctest() {
-                Relation::Documentation
-            } else {
-                Relation::Own(owner)
-            };
-        }
         let (package, id) = (&self.package, &owner.id);
-        let folder = if id.package == package.name {
-            Some(package.folder.clone())
-        } else if is_locked(package.root(), &id.package) && !package.is_private(path) {
-            manifest::folder_of_package(package.root(), &id.package)
-        } else {
-            return Relation::Gone;
+        let ownership = name_of(id).ownership(path, package, self.test.as_ref().map(name_of));
+        let folder = match ownership {
+            Ownership::Own if package::is_doctest() => return Relation::Documentation,
+            Ownership::Own => return Relation::Own(owner),
+            Ownership::SameProgram | Ownership::SamePackage => Some(package.folder.clone()),
+            Ownership::OtherPackage => manifest::folder_of_package(package.root(), &id.package),
+            Ownership::Gone => return Relation::Gone,
         };
         let Some(folder) = folder.filter(|_| id.target != package::DOCTEST) else {
             return Relation::Other(None);
         };
-        let is_here = id.package == package.name
-            && id.target == package::target_name()
+        let is_here = ownership == Ownership::SameProgram
             && !self
                 .test
                 .as_ref()
@@ -299,6 +294,10 @@ impl<'a> TestScenarios<'a> {
         }
         test_state::warn_unless_replayed(path, warning);
     }
+}
+
+fn name_of(TestId { package, target, name }: &TestId) -> TestName<'_> {
+    TestName { package, target, name }
 }
 
 /// Warns of a file of the corpus that is not read as a trace, if it is one or may lead to some.

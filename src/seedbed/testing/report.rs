@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::{annotation, junit};
+use seedbed_support::label::Label;
 use seedbed_support::output::unwritable;
 use seedbed_support::plural::counted;
 
@@ -367,14 +368,14 @@ impl Report {
     fn next_commands(&self) -> String {
         let Some(file) = &self.file else { return String::new() };
         let test = self.place.test_command.to_string();
-        let mut text = format!("\n  trace:   {}", file.display());
-        let _ = write!(text, "\n  replay:  SEEDBED_REPLAY={} {test}", quoted_path(file));
+        let mut lines = vec![Label::Trace.line(&file.to_string_lossy())];
+        lines.push(Label::Replay.line(&format!("SEEDBED_REPLAY={} {test}", quoted_path(file))));
         if let Source::Engine { variables: Some(variables) } = &self.source {
-            let _ = write!(text, "\n  again:   {variables} {test}");
+            lines.push(Label::Again.line(&format!("{variables} {test}")));
         }
-        text.extend(self.line_on_keeping(&test).map(|line| format!("\n  {line}")));
-        text.extend(self.page().map(|page| format!("\n  view:    {}", page.display())));
-        text
+        lines.extend(self.line_on_keeping(&test));
+        lines.extend(self.page().map(|page| Label::View.line(&page.to_string_lossy())));
+        format!("\n  {}", lines.join("\n  "))
     }
 
     /// The command that keeps the counterexample, or where it has been kept, or why it can't be.
@@ -388,7 +389,7 @@ impl Report {
             }
             (None, Source::Replay(path)) => {
                 let test = TestCommand { is_exact: true, ..self.place.test_command.clone() };
-                format!("keep it: SEEDBED_KEEP={} {test}", quoted_path(path))
+                Label::KeepIt.line(&format!("SEEDBED_KEEP={} {test}", quoted_path(path)))
             }
             (None, Source::Engine { .. }) if self.keepable().is_none() => {
                 "it can't be kept, since this scenario can only be simulated: fix its seed in a \
@@ -397,7 +398,7 @@ impl Report {
             }
             (None, Source::Engine { variables }) => {
                 let variables = variables.as_ref().map(|it| format!("{it} ")).unwrap_or_default();
-                format!("keep it: SEEDBED_KEEP=1 {variables}{test}")
+                Label::KeepIt.line(&format!("SEEDBED_KEEP=1 {variables}{test}"))
             }
         })
     }

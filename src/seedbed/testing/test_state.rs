@@ -6,9 +6,10 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
+
+use seedbed_libtest::warning::say;
 
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
@@ -109,11 +110,6 @@ pub(super) fn say_once(text: &str) {
     if STATE.with_borrow_mut(|state| state.said.insert(text.to_owned())) {
         say(text);
     }
-}
-
-/// Prints a text with one write, so that it stays whole among the lines of other tests.
-fn say(text: &str) {
-    let _ = std::io::stderr().write_all(format!("seedbed: {text}\n").as_bytes());
 }
 
 /// Proposes a scenario for a trace. The first proposal with the best fit is carried out.

@@ -1,10 +1,9 @@
 //! The files of the regression corpus: where they are, and which names new ones get.
 
 use std::hash::Hasher;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use seedbed_support::sorting::CompactSort;
+use seedbed_support::corpus::contents;
 
 use crate::trace::Trace;
 use crate::world::Digest;
@@ -20,61 +19,6 @@ const STEM_MAX: usize = 160;
 /// A folder that can't be listed is in the result, so that reading it as a trace reports the error.
 pub fn files(folder: &Path) -> Vec<PathBuf> {
     contents(folder).traces
-}
-
-/// What a folder and its subfolders contain.
-pub(crate) struct Contents {
-    /// The result of [`files`].
-    pub traces: Vec<PathBuf>,
-    /// The files with other endings, and the symbolic links that lead to no folder.
-    pub others: Vec<PathBuf>,
-}
-
-pub(crate) fn contents(folder: &Path) -> Contents {
-    let (mut files, mut others, mut visited) = (Vec::new(), Vec::new(), Vec::new());
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        // A symbolic link may lead to a folder that has been listed.
-        let real = folder.canonicalize().unwrap_or_else(|_| folder.clone());
-        if visited.contains(&real) {
-            continue;
-        }
-        visited.push(real);
-        let mut paths = match std::fs::read_dir(&folder) {
-            Ok(entries) => Vec::from_iter(entries.flatten().map(|entry| entry.path())),
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                files.push(folder);
-                continue;
-            }
-            Err(_) => {
-                others.extend(
-                    folder
-                        .ancestors()
-                        .find(|it| it.is_symlink() && !it.exists())
-                        .map(Path::to_owned),
-                );
-                continue;
-            }
-        };
-        paths.compact_sort();
-        for path in paths.into_iter().rev().filter(|path| !is_metadata(path)) {
-            if path.is_dir() {
-                folders.push(path);
-            } else if path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json")) {
-                files.push(path);
-            } else {
-                others.push(path);
-            }
-        }
-    }
-    files.compact_sort();
-    Contents { traces: files, others }
-}
-
-/// Whether a file is one that macOS or an editor keeps beside another.
-fn is_metadata(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    name.starts_with("._") || name.starts_with(".#")
 }
 
 /// The name of a scenario's trace file.

@@ -1,0 +1,243 @@
+//! Regression traces: how a failure is kept, and what its replay shows.
+//!
+//! A front end finds the [`files`] of a folder, decides which are its test's, and gives each to
+//! [`Replayer::replay`]. Only the plan of a file is executed, and never a command in it.
+
+use std::fmt::{self, Display};
+use std::path::{Path, PathBuf};
+
+use seedbed_support::corpus::{self, RESTORE};
+use seedbed_support::digest::digest_of;
+use seedbed_support::label::Label;
+use seedbed_support::output::unwritable;
+use seedbed_support::sorting::CompactSort;
+
+use super::front_end::{FrontEnd, Setting};
+use super::long_faults;
+use super::plan::PlannedFault;
+use super::schedules::{Replayer, Reschedule};
+use super::settings::{Nemesis, Settings};
+use super::share::Share;
+use super::store::{Saved, write};
+use super::test::Trace;
+
+/// How a kind of test keeps its failures.
+pub trait Keep: Reschedule {
+    /// The subfolder of the regression traces in which those of this kind are kept.
+    const SUBFOLDER: &str;
+
+    /// The name with which the files of this test begin.
+    fn name_in_files(&self) -> String;
+
+    /// The test program that has this test, if any has.
+    fn target(&self) -> Option<&str> {
+        None
+    }
+
+    /// The kinds of the random and the aimed faults of `plan`.
+    fn kinds_of_faults(plan: &Self::Plan) -> Vec<Nemesis>;
+
+    /// Why this test can't execute the plan of `saved`, or need not survive it.
+    fn misfit(&self, saved: &Saved<Self>) -> Option<Misfit>;
+}
+
+/// What a regression trace needs, and its test lacks.
+pub enum Misfit {
+    /// The nodes with these names.
+    Nodes(Vec<String>),
+    /// At least so many nodes.
+    NodeCount(usize),
+    /// Another object, other operations or another workload.
+    Calls,
+    Fault(Nemesis),
+    LongFaults,
+    /// So many servers that stay down.
+    MayStayDown(usize),
+    /// A fault at this node or link.
+    Spared(String),
+    /// Faults that this setting excludes.
+    Excluded(Setting),
+}
+
+impl Misfit {
+    /// The kind or the length of fault that `test` lacks for `saved`, which has these random
+    /// `faults`.
+    pub fn of_faults<T: Keep, F>(
+        test: &T,
+        saved: &Saved<T>,
+        faults: &[PlannedFault<F>],
+    ) -> Option<Misfit> {
+        let (new, old) = (test.settings(), saved.test.settings());
+        let mut kinds = T::kinds_of_faults(&saved.trace.plan).into_iter();
+        let is_too_long =
+            old.long_faults && !new.long_faults && long_faults::longest(faults).is_some();
+        let missing = kinds.find(|kind| !new.nemesis.contains(kind));
+        missing.map(Misfit::Fault).or(is_too_long.then_some(Misfit::LongFaults))
+    }
+
+    /// The setting by which `test` allows fewer targets or partitions than the test of `saved`. A
+    /// system that tolerates less need not survive the plan.
+    pub fn of_narrower_faults<T: Keep>(test: &T, saved: &Saved<T>) -> Option<Misfit> {
+        let (new, old) = (test.settings(), saved.test.settings());
+        let used = Settings { nemesis: T::kinds_of_faults(&saved.trace.plan), ..old.clone() };
+        if used.stops_nodes() && new.most_targets() < old.most_targets() {
+            return Some(Misfit::Excluded(Setting::FaultTargets));
+        }
+        let lacks_shape =
+            old.partition_shapes().iter().any(|it| !new.partition_shapes().contains(it));
+        (used.nemesis.contains(&Nemesis::Partition) && lacks_shape)
+            .then_some(Misfit::Excluded(Setting::PartitionKinds))
+    }
+
+    /// The reason as a clause about the trace, in the terms of `front_end`.
+    pub fn clause(&self, front_end: FrontEnd) -> String {
+        let is_builder = front_end == FrontEnd::Builder;
+        match self {
+            Misfit::Nodes(names) => format!("it needs the nodes {}", names.join(", ")),
+            Misfit::NodeCount(count) => format!("it needs `--node-count {count}`"),
+            Misfit::Calls => "its clients get other calls".to_owned(),
+            Misfit::Fault(kind) => format!("it needs the fault {}", kind.name(front_end)),
+            Misfit::LongFaults if is_builder => "it needs `long_faults(true)`".to_owned(),
+            Misfit::LongFaults => "it needs `--long-faults`".to_owned(),
+            Misfit::MayStayDown(count) if is_builder => {
+                format!("it needs `may_stay_down({count})`")
+            }
+            Misfit::MayStayDown(count) => format!("it needs `may-stay-down = {count}`"),
+            Misfit::Spared(place) => format!("it needs a fault at {place}, which is spared"),
+            Misfit::Excluded(setting) => {
+                format!("it may have a fault that `{}` excludes", front_end.name(*setting))
+            }
+        }
+    }
+}
+
+/// Why a regression trace that passes may miss its bug.
+pub enum Doubt {
+    LostPreemption {
+        schedules: u32,
+    },
+    LostAim,
+    /// The trace was kept with this setting, which the test lacks.
+    OtherSetting(String),
+}
+
+/// The rest of a warning that begins with the path of the trace.
+impl Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("may miss its bug: ")?;
+        match self {
+            Doubt::LostPreemption { schedules } => write!(
+                f,
+                "it preempts a thread in code that is not found in this build. It passes under \
+                 {schedules} schedules with similar instructions. If your fix has removed that \
+                 code, delete the trace; otherwise use the profile in which it was kept"
+            ),
+            Doubt::LostAim => f.write_str(
+                "it aims a fault at a system call that is spared, or no longer made. If your fix \
+                 has removed that call, the trace still guards against its return",
+            ),
+            Doubt::OtherSetting(setting) => write!(f, "it was kept with `{setting}`"),
+        }
+    }
+}
+
+/// What a regression trace says about the current programs.
+pub enum Replayed<T: Keep> {
+    /// The plan passes under its own schedule, and under so many other `schedules`.
+    Passes { schedules: u32, doubts: Vec<Doubt> },
+    /// This run is violated or incomplete.
+    Fails(Box<Trace<T>>),
+    /// No run fails, but none could have shown the bug.
+    TestsNothing,
+    /// Nothing has run.
+    Misfit(Misfit),
+}
+
+/// A regression trace that has just been written.
+pub struct Kept {
+    pub path: PathBuf,
+    pub share: Share,
+}
+
+impl Kept {
+    /// The lines of a report that say so. `quote` makes a path one word of a shell.
+    pub fn lines(&self, quote: fn(&Path) -> String) -> Vec<String> {
+        vec![Label::Kept.line(&quote(&self.path)), Label::Continued.line(&self.share.to_string())]
+    }
+}
+
+/// All files in `folder` and its subfolders that are not hidden, sorted.
+pub fn files(folder: &Path) -> Vec<PathBuf> {
+    let corpus::Contents { traces: mut all, others } = corpus::contents(folder);
+    all.extend(others);
+    // macOS and editors keep hidden files beside others.
+    all.retain(|path| {
+        let mut names = path.strip_prefix(folder).into_iter().flatten();
+        !names.any(|name| name.as_encoded_bytes().starts_with(b"."))
+    });
+    all.compact_sort();
+    all
+}
+
+/// The error for a file that can't be read as a trace. `wrong` is the rest of a sentence about it.
+pub fn damaged(path: &Path, wrong: &str) -> String {
+    format!("{} {wrong}: {RESTORE}", path.display())
+}
+
+/// The name of the file of a trace: its test, and a digest of its plan.
+pub fn file_name<T: Keep>(test: &T, trace: &Trace<T>) -> String {
+    const NAME_MAX: usize = 160;
+    let plan = serde_json::to_string(&trace.plan).expect("a plan is plain data");
+    let name = test.name_in_files();
+    let digest = digest_of(&(&name, test.target(), plan)) as u32;
+    let visible = name[..name.floor_char_boundary(NAME_MAX)].trim_start_matches('.');
+    format!("{visible}-{digest:08x}.json")
+}
+
+impl<T: Keep> Replayer<'_, T> {
+    /// Replays a regression trace under as many schedules as it needs.
+    pub fn replay(&self, saved: &Saved<T>) -> Result<Replayed<T>, String> {
+        if let Some(misfit) = self.test.misfit(saved) {
+            return Ok(Replayed::Misfit(misfit));
+        }
+        let found = self.search(saved)?;
+        if found.trace.has_failed() {
+            return Ok(Replayed::Fails(Box::new(found.trace)));
+        } else if !self.test.has_evidence(&found.trace) {
+            return Ok(Replayed::TestsNothing);
+        }
+        let (schedules, mut doubts) = (found.schedules, Vec::new());
+        doubts.extend(found.has_lost_preemption.then_some(Doubt::LostPreemption { schedules }));
+        doubts.extend(found.has_lost_aim.then_some(Doubt::LostAim));
+        Ok(Replayed::Passes { schedules, doubts })
+    }
+
+    /// Keeps a failure in `folder`. The `shrunk` run is kept, unless it fails under less than half
+    /// of the other schedules, and the `original` plan fails under more.
+    pub fn keep(
+        &self,
+        shrunk: &Trace<T>,
+        original: Option<&T::Plan>,
+        folder: &Path,
+    ) -> Result<Kept, String> {
+        let keep = |trace: &Trace<T>, share| {
+            self.keep_at(trace, share, folder.join(file_name(self.test, trace)))
+        };
+        let share = self.share(shrunk)?;
+        if let Some(plan) = original.filter(|_| 2 * share.failures < share.schedules) {
+            let original = Trace::record(self.test, self.programs, plan)?;
+            let of_original = self.share(&original)?;
+            if of_original.failures > share.failures {
+                return keep(&original, of_original);
+            }
+        }
+        keep(shrunk, share)
+    }
+
+    /// Writes `trace` as a regression trace, with the `share` of schedules under which it fails.
+    pub fn keep_at(&self, trace: &Trace<T>, share: Share, path: PathBuf) -> Result<Kept, String> {
+        let text = self.test.store(self.programs, trace, Some(share));
+        write(&path, &(text.map_err(|error| unwritable(&path, &error))? + "\n"))?;
+        Ok(Kept { path, share })
+    }
+}

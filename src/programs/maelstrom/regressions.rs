@@ -1,0 +1,68 @@
+//! The regression traces of a program: whether one fits, and whether its replay has tested enough.
+
+use super::interleaving::Interleaving;
+use super::plan::Plan;
+use super::program::Program;
+use super::skip;
+use super::{Test, Trace};
+use crate::harness::preemptions::PreemptionPoints;
+use crate::harness::regressions::{Keep, Misfit};
+use crate::harness::schedules::Reschedule;
+use crate::harness::settings::{Nemesis, name_of};
+use crate::harness::store::{Saved, Store};
+use crate::harness::verdict::Skip;
+
+impl Reschedule for Test {
+    /// The plan of an earlier revision also gets the parts that the latest one has added.
+    fn reseeded(plan: &Plan, seed: u64) -> Plan {
+        let mut plan = Plan { seed, cut: None, is_strict: true, ..plan.clone() };
+        plan.interleaving.get_or_insert_with(|| Interleaving::of_seed(seed, plan.nodes));
+        plan
+    }
+
+    fn points_for<'a>(
+        &self,
+        program: &'a Program,
+        _: &Plan,
+        _: usize,
+    ) -> Result<Option<&'a PreemptionPoints>, String> {
+        self.covered(program).map(Some)
+    }
+
+    /// Each call must be served. After a fault, a fix may be to refuse a call, so it is enough that
+    /// some call succeeds, and that the final reads do.
+    fn has_evidence(&self, Trace { plan, run, .. }: &Trace) -> bool {
+        Test::are_calls_served(run)
+            || match skip::of(self.settings.workload, run) {
+                None => true,
+                Some(
+                    Skip::NoRequestSucceeds | Skip::NoFinalReadSucceeds | Skip::FinalReadFails,
+                ) => false,
+                Some(_) => !Test::kinds_of_faults(plan).is_empty(),
+            }
+    }
+}
+
+impl Keep for Test {
+    const SUBFOLDER: &str = "programs";
+
+    fn name_in_files(&self) -> String {
+        name_of(&self.settings.workload)
+    }
+
+    fn kinds_of_faults(plan: &Plan) -> Vec<Nemesis> {
+        let random = plan.faults.iter().map(|planned| planned.fault.kind(planned.end.is_none()));
+        random.chain(plan.aims.faults.iter().map(|fault| fault.effect.kind())).collect()
+    }
+
+    fn misfit(&self, saved: &Saved<Test>) -> Option<Misfit> {
+        let plan = &saved.trace.plan;
+        if self.settings.workload != saved.test.settings.workload {
+            Some(Misfit::Calls)
+        } else if self.settings.node_count < plan.nodes {
+            Some(Misfit::NodeCount(plan.nodes))
+        } else {
+            Misfit::of_faults(self, saved, &plan.faults)
+        }
+    }
+}
