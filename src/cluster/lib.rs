@@ -82,7 +82,7 @@
 //! | `{number}` | its position among the nodes with the same program, from 1 |
 //! | `{db.address}`, `{db.ipv6}` | the addresses of the node `db` |
 //! | `{folder}`, `{here}` | the node's own folder, and that of the package |
-//! | `{time-limit}`, `{recovery}` | the seconds of the load, and of the recovery |
+//! | `{duration}`, `{recovery}` | the seconds of the load, and of the recovery |
 //!
 //! `{{name}}` is the text `{name}`. JSON and a shell's `${NAME}` need no escapes.
 //!

@@ -12,8 +12,8 @@ const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/progra
 
 /// The names of the measured challenges of Gossip Glomers, each with its options for `test`.
 const CHALLENGES: [(&str, &str); 2] = [
-    ("3c", "--node-count 5 --time-limit 20 --rate 10 --nemesis partition --seeds 0..10"),
-    ("3d", "--node-count 25 --time-limit 20 --rate 100 --latency 100 --seeds 0"),
+    ("3c", "--node-count 5 --duration 20 --rate 10 --faults partition --seeds 0..10"),
+    ("3d", "--node-count 25 --duration 20 --rate 100 --latency 100 --seeds 0"),
 ];
 
 const SERVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/servers");
@@ -95,12 +95,12 @@ fn measure(name: &str, options: &str, node: &Path) {
 
 /// Runs one seed of a cluster in each round, with the options of its file or for a whole minute.
 fn measure_cluster(name: &str, options: &str, folder: &Path) {
-    let [usual, long] = ["", "--time-limit 60"].map(|length| {
+    let [usual, long] = ["", "--duration 60"].map(|length| {
         let round = |seed| {
             let mut test = Command::new(std::env::current_exe().expect("it has a path"));
             test.current_dir(folder).arg("test").arg(format!("{SERVERS}/{name}.toml"));
             let options =
-                format!("--repeat 1 --max-steps 0 --json --seeds {seed} {options} {length}");
+                format!("--repeat 1 --no-shrink --json --seeds {seed} {options} {length}");
             let measurement = Measurement::take(test.args(options.split_whitespace()));
             assert!(measurement.report["evaluated"] == 1, "{}", measurement.report);
             measurement

@@ -140,6 +140,19 @@ fn a_test_can_give_each_key_of_a_file() {
 }
 
 #[test]
+fn a_new_cluster_file_has_the_defaults_of_a_test() {
+    let mut file = File::parse(include_str!("../../programs/cli/start/cluster.toml")).unwrap();
+    // The builder has no default for what is tested.
+    (file.object, file.model, file.operations) = Default::default();
+    (file.parameters, file.server, file.client) = Default::default();
+    for value in file.options.values_mut() {
+        *value = value.as_integer().map_or(value.clone(), |number| (number as f64).into());
+    }
+    let test = Cluster::new().faults([Fault::Pause, Fault::Crash, Fault::PowerLoss]);
+    assert_eq!(table_of(&test), Value::try_from(file).unwrap());
+}
+
+#[test]
 fn a_file_has_a_key_for_each_method_of_the_builder() {
     let of_closures = "servers blocking_servers clients blocking_clients blocking may_catch_panics";
     let shorthands = "client_command date_at posix_file_system latency restart_after_exit";

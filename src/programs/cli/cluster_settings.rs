@@ -6,10 +6,10 @@ use seedbed_support::spelling::hint;
 
 use super::options::{cpu_limit, is_given};
 use crate::harness::limits::Limits;
-use crate::harness::settings::{Nemesis, Settings};
+use crate::harness::settings::{Nemesis, Settings, stored_name};
 use crate::servers::cluster::Source;
 use crate::servers::file::{self, File};
-use crate::servers::options::{LIMITS, OPTIONS};
+use crate::servers::options::{LIMITS, OPTIONS, with_current_names};
 use crate::servers::overrides;
 
 /// The options of `test` that apply only to programs, each with the reason why a cluster refuses
@@ -25,13 +25,13 @@ const OF_NODES: [(&str, &str); 8] = [
     ("real-time", "its network exists only under the supervisor"),
 ];
 
-/// The options that only refine `--nemesis`.
-const OF_NEMESIS: [&str; 2] = ["nemesis-targets", "partition-kinds"];
+/// The options that only refine `--faults`.
+const OF_FAULTS: [&str; 2] = ["fault-targets", "partition-kinds"];
 
 /// The settings of the command line `matches`, with the defaults of the file's `[options]`.
 pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
     let given = |option: &str| {
-        let id = option.replace('-', "_");
+        let id = stored_name(option).replace('-', "_");
         let values = matches.get_raw(&id).filter(|_| is_given(matches, &id))?;
         Some(Vec::from_iter(values.map(|value| value.to_string_lossy())).join(","))
     };
@@ -40,6 +40,7 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
     }
     let File { options: defaults, fault: commands, .. } =
         File::parse(&source.text).map_err(|reason| source.error(reason))?;
+    let defaults = with_current_names(&defaults).map_err(|reason| source.error(reason))?;
     let keys = [&OPTIONS[..], &LIMITS].concat();
     if let Some(key) = defaults.keys().find(|key| !keys.contains(&key.as_str())) {
         let unknown = || format!("`[options]` has no key `{key}`; {}", hint(key, "keys", keys));
@@ -58,11 +59,11 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
         source.error(format!("`[options]`: {reason}"))
     })?;
     let lacks_commands = !commands.is_empty() && !settings.nemesis.contains(&Nemesis::Command);
-    if lacks_commands && given("nemesis").is_none() {
+    if lacks_commands && given("faults").is_none() {
         settings.nemesis.push(Nemesis::Command);
     }
     // The file may refine a fault that the command line has left out.
-    if given("nemesis").is_some() && OF_NEMESIS.iter().all(|option| given(option).is_none()) {
+    if given("faults").is_some() && OF_FAULTS.iter().all(|option| given(option).is_none()) {
         if !settings.stops_nodes() {
             settings.nemesis_targets.clear();
         }
@@ -70,7 +71,7 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
             settings.partition_kinds.clear();
         }
     }
-    if given("nemesis").is_some() && given("long-faults").is_none() {
+    if given("faults").is_some() && given("long-faults").is_none() {
         settings.long_faults &= settings.can_have_long_faults();
     }
     Ok(settings)

@@ -9,6 +9,7 @@ use seedbed_support::output::FAILURES;
 
 use super::cluster_settings;
 use super::options::{TestOptions, is_given};
+use super::ownership::Claim;
 use crate::harness::points::SPARED_POINTS;
 use crate::harness::settings::{Nemesis, name_of};
 use crate::harness::shard::Divide;
@@ -22,7 +23,7 @@ use crate::servers::cluster::{Cluster, Source};
 use crate::servers::{self, overrides, page};
 
 /// A kind of test, as the commands know it.
-pub trait Kind: Show + Divide {
+pub trait Kind: Claim + Divide {
     /// The noun by which messages to the user call the system under test, such as `cluster`.
     const NOUN: &str;
     /// Whether a run has numbered steps, which `--from` and `--to` select.
@@ -147,7 +148,7 @@ fn mode(options: &TestOptions) -> Result<Mode, String> {
         Nemesis::DiskError,
     ];
     match options.settings.nemesis.iter().find(|kind| virtual_only.contains(kind)) {
-        Some(kind) => Err(format!("`--nemesis {}` is not possible in real time", name_of(kind))),
+        Some(kind) => Err(format!("`--faults {}` is not possible in real time", name_of(kind))),
         None => Ok(Mode::RealTime),
     }
 }

@@ -1,6 +1,7 @@
 //! `seedbed merge` for the shards of `test`. It runs nothing.
 
 use seedbed::cli::extension::Merge;
+use seedbed_support::label::Label;
 use serde_json::json;
 
 use super::kinds::Kind;
@@ -19,16 +20,20 @@ pub fn run<T: Kind>(options: &Merge) -> Option<Result<u8, String>> {
 }
 
 /// Prints the merged result of all shards, and returns the exit status.
-fn report<T: Kind>(Merged { summary, digests, trace }: &Merged<T>, is_json: bool) -> u8 {
+fn report<T: Kind>(
+    Merged { summary, digests, trace, regressions }: &Merged<T>,
+    is_json: bool,
+) -> u8 {
     let verdict = summary.verdict();
     if is_json {
         let mut report = summary.json(digests);
         report["files"] = json!(trace.as_ref().map(|(_, path)| json!({ "trace": path })));
         report["notes"] = json!(notes_on(summary));
+        regressions.add_json(&verdict, &mut report);
         output::print_json(&report);
-        return verdict.status();
+        return regressions.verdict(&verdict).status();
     }
-    output::print_heading(&summary.heading(), &verdict);
+    output::print_verdict(summary, regressions);
     output::print_details(&notes_on(summary));
     match verdict.violation() {
         Some(violation) => output::print_details(&violation.reasons),
@@ -36,7 +41,7 @@ fn report<T: Kind>(Merged { summary, digests, trace }: &Merged<T>, is_json: bool
     }
     if let Some((index, path)) = trace {
         let path = output::quoted_path(path);
-        output::print_lines(&[format!("trace:   {path}, where shard {index} has run")]);
+        output::print_lines(&[Label::Trace.line(&format!("{path}, where shard {index} has run"))]);
     }
-    verdict.status()
+    regressions.verdict(&verdict).status()
 }

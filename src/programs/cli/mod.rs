@@ -5,11 +5,14 @@
 
 mod cluster_settings;
 mod crash;
+mod keeping;
 mod kinds;
 mod merge;
 mod new;
 mod options;
 mod output;
+mod ownership;
+mod regressions;
 mod signals;
 mod test;
 mod traces;

@@ -14,7 +14,7 @@ use crate::harness::limits::Limits;
 use crate::harness::settings::{Names, Settings};
 
 /// The seeds of a deterministic test without `--seeds`, `--test-count` and `--for`. The test ends
-/// earlier if they take longer than `--time-limit`.
+/// earlier if they take longer than `--duration`.
 const DEFAULT_SEEDS: Range<u64> = 0..100;
 
 /// The default of `--nodes`, which is Jepsen's. Maelstrom counts from 0 only with `--node-count`.
@@ -44,7 +44,7 @@ pub struct TestOptions {
     #[arg(long, value_name = "NAMES", conflicts_with = "node_count")]
     nodes: Option<String>,
     /// One seed, or a range such as 0..100, which excludes its end [default: 0..100, but for no
-    /// longer than `--time-limit`]
+    /// longer than `--duration`]
     #[arg(long, alias = "seed", value_parser = seeds)]
     seeds: Option<Range<u64>>,
     /// Runs this many seeds, from 0 on
@@ -57,6 +57,16 @@ pub struct TestOptions {
     /// Goes on after a failure, and reports one failure for each property and crash point
     #[arg(long, conflicts_with_all = ["shard", "real_time"])]
     pub keep_going: bool,
+    /// Keeps a failure as a regression trace, which later tests replay before their seeds
+    #[arg(long, conflicts_with = "real_time")]
+    pub keep: bool,
+    /// The folder of the regression traces [default: reports/regressions, beside the cluster file
+    /// or else in the working directory]
+    ///
+    /// Each trace is replayed with the current programs, under its own schedule and under others.
+    /// The test exits with 1 if a bug is back. Of all shards, only the first replays the traces.
+    #[arg(long, value_name = "FOLDER", conflicts_with = "real_time")]
+    pub regressions: Option<PathBuf>,
     /// Runs each seed this many times, and compares the runs [default: the first seed, every 20th,
     /// and one that fails run twice]
     #[arg(long, value_name = "N", conflicts_with = "real_time")]
@@ -74,9 +84,12 @@ pub struct TestOptions {
     /// as much
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = cpu_limit)]
     cpu_limit: Duration,
-    /// The maximum number of steps of all runs that shrinking tries; 0 skips shrinking
+    /// The maximum number of steps of all runs that shrinking tries
     #[arg(long, value_name = "N", default_value_t = ShrinkOptions::default().steps_max)]
-    pub max_steps: u64,
+    max_steps: u64,
+    /// Reports a failure without shrinking it
+    #[arg(long, conflicts_with = "max_steps")]
+    no_shrink: bool,
     /// The file for the trace of the failure, or else of the first run whose check is skipped, or
     /// else of the last seed [default: a failure is saved in target/seedbed]
     #[arg(long, value_name = "FILE")]
@@ -124,6 +137,10 @@ pub struct TestOptions {
     /// faults that have hit something. Its `points` are the crash points that faults have `hit`,
     /// `missed` and `spared`. With `--keep-going`, `failures` has a report for each kind of
     /// failure.
+    ///
+    /// `regressions` has the `file` and the `verdict` of each regression trace. That verdict is
+    /// null if the trace is not replayed, and `reason` says why. With `--keep`, `kept` has the new
+    /// `file`.
     #[arg(long)]
     pub json: bool,
 }
@@ -153,6 +170,11 @@ impl TestOptions {
                 Settings { node_count: names.len(), node_names: Names(names), ..settings }
             }
         }
+    }
+
+    /// The steps that all runs of shrinking may take together.
+    pub fn shrinking_steps(&self) -> u64 {
+        if self.no_shrink { 0 } else { self.max_steps }
     }
 
     pub fn limits(&self) -> Limits {

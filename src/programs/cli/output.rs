@@ -3,18 +3,31 @@
 use std::path::{Path, PathBuf};
 
 use seedbed::cli::extension::{coloured, say, verbatim};
+use seedbed_support::label::Label;
 use seedbed_support::output::unwritable;
 use seedbed_support::progress::Progress;
 use serde_json::Value;
 
 use crate::harness::judges::Judges;
+use crate::harness::replays::Replays;
 use crate::harness::show::{Files, Show, Text};
+use crate::harness::summary::Summary;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::Verdict;
 
 /// Prints the first line of a report, in the colour of its verdict.
 pub fn print_heading(heading: &str, verdict: &Verdict) {
     say(format_args!("{}", coloured(&excerpt(heading, usize::MAX), verdict.status())));
+}
+
+/// Prints the first lines of a report on some seeds, and on the regression traces of their test.
+pub fn print_verdict<T: Show>(summary: &Summary<T>, regressions: &Replays) {
+    let of_seeds = summary.verdict();
+    let mut lines = Vec::from_iter(regressions.heading(&T::name(summary), &of_seeds));
+    lines.push(summary.heading());
+    lines.extend(regressions.notes(&of_seeds));
+    print_heading(&lines[0], &regressions.verdict(&of_seeds));
+    print_details(&lines[1..]);
 }
 
 /// Prints indented lines below a heading. On a terminal, they are wrapped.
@@ -39,14 +52,15 @@ pub fn print_json(report: &Value) {
 /// Prints where a trace of `test` is saved, and the commands that take its files.
 pub fn print_files<T: Show>(test: &T, files: &Files) {
     let (seedbed, trace) = (own_name(), quoted_path(&files.trace));
-    let mut lines = vec![format!("trace:   {trace}")];
-    lines.extend(files.page.iter().map(|page| format!("view:    {}", quoted_path(page))));
+    let mut lines = files.lines(quoted_path);
     if let Some((path, Judges { object, models, .. })) = files.history.as_ref().zip(test.judges()) {
         let options = quoted(&["--object", object, "--model", &models.join(",")].map(String::from));
-        lines.push(format!("history: {seedbed} judge {} {options}", quoted_path(path)));
+        lines
+            .push(Label::History.line(&format!("{seedbed} judge {} {options}", quoted_path(path))));
     }
     if test.is_deterministic() {
-        lines.push(format!("replay:  {seedbed} replay {trace} -- {}", quoted(&test.command())));
+        let command = quoted(&test.command());
+        lines.push(Label::Replay.line(&format!("{seedbed} replay {trace} -- {command}")));
     }
     print_lines(&lines);
 }

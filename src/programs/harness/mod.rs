@@ -29,7 +29,7 @@
 //! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
-//! | `local_paths`, `share`, `store`, `shard` | files |
+//! | `local_paths`, `share`, `store`, `replays`, `shard` | files |
 //! | `switches`, `show`, `report`, `keep_going`, `replay` | results for users |
 //! | `schedules`, `regressions` | failures that users keep |
 
@@ -56,6 +56,7 @@ pub mod queue;
 pub mod random;
 pub mod regressions;
 pub mod replay;
+pub mod replays;
 pub mod report;
 pub mod schedules;
 pub mod scratch;

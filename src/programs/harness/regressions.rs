@@ -16,7 +16,7 @@ use super::front_end::{FrontEnd, Setting};
 use super::long_faults;
 use super::plan::PlannedFault;
 use super::schedules::{Replayer, Reschedule};
-use super::settings::{Nemesis, Settings};
+use super::settings::Nemesis;
 use super::share::Share;
 use super::store::{Saved, write};
 use super::test::Trace;
@@ -79,13 +79,17 @@ impl Misfit {
     /// system that tolerates less need not survive the plan.
     pub fn of_narrower_faults<T: Keep>(test: &T, saved: &Saved<T>) -> Option<Misfit> {
         let (new, old) = (test.settings(), saved.test.settings());
-        let used = Settings { nemesis: T::kinds_of_faults(&saved.trace.plan), ..old.clone() };
-        if used.stops_nodes() && new.most_targets() < old.most_targets() {
+        let kinds = T::kinds_of_faults(&saved.trace.plan);
+        let stops = kinds.iter().filter(|kind| kind.kills() || **kind == Nemesis::Pause).count();
+        // Every target allows a single fault at a single node.
+        let has_several = stops > 1
+            || T::aims(&mut saved.trace.plan.clone()).faults.iter().any(|it| !it.others.is_empty());
+        if has_several && new.most_targets() < old.most_targets() {
             return Some(Misfit::Excluded(Setting::FaultTargets));
         }
         let lacks_shape =
             old.partition_shapes().iter().any(|it| !new.partition_shapes().contains(it));
-        (used.nemesis.contains(&Nemesis::Partition) && lacks_shape)
+        (kinds.contains(&Nemesis::Partition) && lacks_shape)
             .then_some(Misfit::Excluded(Setting::PartitionKinds))
     }
 

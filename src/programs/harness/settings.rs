@@ -1,4 +1,4 @@
-//! The settings that decide what a seed does. Their names and defaults are Maelstrom's.
+//! The settings that decide what a seed does. Their defaults and stored names are Maelstrom's.
 
 use std::fmt::{self, Display};
 use std::num::NonZeroU16;
@@ -16,6 +16,24 @@ pub const NODES_MAX: usize = 64;
 pub const CLIENTS_MAX: usize = 1_000;
 pub const SECONDS_MAX: f64 = 3_600.0;
 const CALLS_MAX: f64 = 500_000.0;
+
+/// The options that Maelstrom names differently, each with that name. Both names work.
+const RENAMED: [(&str, &str); 4] = [
+    ("duration", "time-limit"),
+    ("faults", "nemesis"),
+    ("fault-interval", "nemesis-interval"),
+    ("fault-targets", "nemesis-targets"),
+];
+
+/// The name that help and messages have for an `option`, which is without its hyphens.
+pub fn current_name(option: &str) -> &str {
+    RENAMED.iter().find(|(_, stored)| *stored == option).map_or(option, |(current, _)| current)
+}
+
+/// The name that traces have for an `option`. With underscores, it is a field of [`Settings`].
+pub fn stored_name(option: &str) -> &str {
+    RENAMED.iter().find(|(current, _)| *current == option).map_or(option, |(_, stored)| stored)
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
@@ -89,7 +107,7 @@ impl Nemesis {
     /// What a user of `front_end` writes to ask for this kind of fault, in backticks.
     pub fn request(self, front_end: FrontEnd) -> String {
         match (front_end, self) {
-            (FrontEnd::CommandLine, _) => format!("`--nemesis {}`", name_of(&self)),
+            (FrontEnd::CommandLine, _) => format!("`--faults {}`", name_of(&self)),
             (FrontEnd::Builder, Nemesis::Command) => "`Fault::Stop` or `custom_fault`".into(),
             (FrontEnd::Builder, _) => format!("`Fault::{self:?}`"),
         }
@@ -225,7 +243,8 @@ pub struct Settings {
     #[cfg_attr(feature = "cli", arg(value_parser = concurrency))]
     pub concurrency: Concurrency,
     /// For how many simulated seconds clients make requests in each run
-    #[cfg_attr(feature = "cli", arg(long, value_name = "SECONDS", default_value = "60"))]
+    #[cfg_attr(feature = "cli", arg(long = "duration", alias = "time-limit"))]
+    #[cfg_attr(feature = "cli", arg(value_name = "SECONDS", default_value = "60"))]
     pub time_limit: f64,
     /// The requests per second of all clients together
     #[cfg_attr(feature = "cli", arg(long, default_value = "5"))]
@@ -240,11 +259,12 @@ pub struct Settings {
     #[cfg_attr(feature = "cli", arg(default_value = "constant"))]
     pub latency_dist: Distribution,
     /// The faults to inject; by default none
-    #[cfg_attr(feature = "cli", arg(long, alias = "faults", value_enum, value_name = "FAULTS"))]
-    #[cfg_attr(feature = "cli", arg(value_delimiter = ','))]
+    #[cfg_attr(feature = "cli", arg(long = "faults", alias = "nemesis"))]
+    #[cfg_attr(feature = "cli", arg(value_enum, value_name = "FAULTS", value_delimiter = ','))]
     pub nemesis: Vec<Nemesis>,
     /// The mean duration of a fault, and the mean time between two of one kind
-    #[cfg_attr(feature = "cli", arg(long, value_name = "SECONDS", default_value = "10"))]
+    #[cfg_attr(feature = "cli", arg(long = "fault-interval", alias = "nemesis-interval"))]
+    #[cfg_attr(feature = "cli", arg(value_name = "SECONDS", default_value = "10"))]
     pub nemesis_interval: f64,
     /// In one seed in four, lets one fault last from 10 seconds to 2 minutes
     ///
@@ -258,8 +278,8 @@ pub struct Settings {
     ///
     /// A minority is the largest one, and a majority the smallest. The three faults choose their
     /// nodes independently, and may overlap.
-    #[cfg_attr(feature = "cli", arg(long, value_enum, value_name = "TARGETS"))]
-    #[cfg_attr(feature = "cli", arg(value_delimiter = ','))]
+    #[cfg_attr(feature = "cli", arg(long = "fault-targets", alias = "nemesis-targets"))]
+    #[cfg_attr(feature = "cli", arg(value_enum, value_name = "TARGETS", value_delimiter = ','))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nemesis_targets: Vec<Target>,
     /// The points of a program at which no fault strikes. A cluster has them among its targets.
@@ -477,13 +497,13 @@ impl Display for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Settings { node_count, time_limit, rate, latency, .. } = self;
         write!(f, "node-count={node_count} concurrency={} ", self.clients())?;
-        write!(f, "time-limit={time_limit} rate={rate} latency={latency}")?;
+        write!(f, "duration={time_limit} rate={rate} latency={latency}")?;
         if !self.nemesis.is_empty() {
-            write!(f, " nemesis={}", Vec::from_iter(self.nemesis.iter().map(name_of)).join(","))?;
+            write!(f, " faults={}", Vec::from_iter(self.nemesis.iter().map(name_of)).join(","))?;
         }
         if !self.nemesis_targets.is_empty() {
             let targets = Vec::from_iter(self.nemesis_targets.iter().map(name_of));
-            write!(f, " nemesis-targets={}", targets.join(","))?;
+            write!(f, " fault-targets={}", targets.join(","))?;
         }
         if self.long_faults {
             write!(f, " long-faults")?;

@@ -9,6 +9,7 @@ use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::replays::Replays;
 use super::store::{self, Format};
 use super::summary::{Digests, Summarize, Summary};
 
@@ -60,6 +61,9 @@ pub struct Shard<T: Divide> {
     pub trace: Option<PathBuf>,
     /// The digests of the programs that the shard has run.
     pub digests: Digests,
+    /// The regression traces, which only the first shard replays.
+    #[serde(default, skip_serializing_if = "Replays::is_empty")]
+    pub regressions: Replays,
 }
 
 /// The result of all shards of a test.
@@ -69,6 +73,7 @@ pub struct Merged<T: Divide> {
     pub digests: Digests,
     /// The index of the shard whose last seed has ended the test, and where it has saved its trace.
     pub trace: Option<(usize, PathBuf)>,
+    pub regressions: Replays,
 }
 
 impl<T: Divide> Shard<T> {
@@ -77,7 +82,14 @@ impl<T: Divide> Shard<T> {
         let mut job = test.definition();
         job.extend([json!(test.settings()), json!(part.seeds)]);
         let job = format!("{:016x}", digest_of(&json!(job).to_string()));
-        Shard { job, part, summary, trace: None, digests: Digests::new() }
+        Shard {
+            job,
+            part,
+            summary,
+            trace: None,
+            digests: Digests::new(),
+            regressions: Replays::default(),
+        }
     }
 
     /// Writes the shard's file into a folder, and returns its path.
@@ -134,6 +146,7 @@ fn read_all<T: Divide>(paths: &[PathBuf]) -> Result<(Vec<Shard<T>>, Digests), St
 
 /// Adds up the shards, up to the first whose last seed has ended the test.
 fn merge<T: Divide>(shards: Vec<Shard<T>>, digests: Digests) -> Result<Merged<T>, String> {
+    let regressions = shards[0].regressions.clone();
     let (mut merged, mut saved) = (None::<Summary<T>>, None);
     for Shard { part, summary, trace, .. } in shards {
         let has_ended = summary.totals.ending.is_some();
@@ -149,5 +162,5 @@ fn merge<T: Divide>(shards: Vec<Shard<T>>, digests: Digests) -> Result<Merged<T>
             break;
         }
     }
-    Ok(Merged { summary: merged.expect("there is a file"), digests, trace: saved })
+    Ok(Merged { summary: merged.expect("there is a file"), digests, trace: saved, regressions })
 }

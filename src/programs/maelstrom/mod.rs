@@ -115,7 +115,7 @@ impl Test {
         settings.validate()?;
         settings.node_names.validate()?;
         if settings.nemesis.contains(&Nemesis::Command) {
-            return Err("`--nemesis command` needs a cluster file with a `[[fault]]`".to_owned());
+            return Err("`--faults command` needs a cluster file with a `[[fault]]`".to_owned());
         } else if let Some(kind) = settings.nemesis.iter().find(|kind| kind.needs_packets()) {
             return Err(format!("{} needs a cluster file", kind.request(settings.front_end)));
         }

@@ -94,6 +94,9 @@ pub struct Statistics {
     begun_faults: u64,
     /// The number of partitions that have begun.
     pub partitions: u64,
+    /// The length of the longest fault after which a call has succeeded, in the runs that hold.
+    #[serde(default)]
+    pub longest_fault: Time,
     pub power_losses: PowerLosses,
     /// The number of preemptions that have stopped a thread.
     pub preemptions: u64,
@@ -118,6 +121,7 @@ impl totals::Statistics for Statistics {
         add(&mut self.messages, next.messages);
         add(&mut self.steps, next.steps);
         self.power_losses.add(next.power_losses);
+        self.longest_fault = self.longest_fault.max(next.longest_fault);
         self.has_spins |= next.has_spins;
         self.preemption_points = self.preemption_points.max(next.preemption_points);
         self.latencies.add_all(next.latencies);
@@ -175,6 +179,24 @@ impl Statistics {
     }
 }
 
+/// The length of the longest fault of `run` after whose end a call has succeeded.
+pub fn longest_fault(run: &Run) -> Time {
+    let successes = run.calls.iter().filter(|call| call.outcome() == Outcome::Ok);
+    let last = successes.map(|call| call.last_step()).max().unwrap_or(0);
+    let (mut present, mut longest) = (Vec::new(), 0);
+    for step in &run.steps[..last] {
+        if let Event::FaultBegins(fault) = step.event {
+            present.push((fault, step.time));
+        } else if let Event::FaultEnds(ended) = step.event
+            && let Some(index) = present.iter().position(|(fault, _)| *fault == ended)
+        {
+            let (_, begin) = present.remove(index);
+            longest = longest.max(step.time - begin);
+        }
+    }
+    longest
+}
+
 /// The share of the requests that have succeeded, and the number of messages for each request.
 fn rates(totals: &Totals<Statistics>) -> (f64, f64) {
     let sum = |count: fn(&Outcomes) -> u64| totals.calls.values().map(|it| count(it) as f64).sum();
@@ -198,6 +220,7 @@ pub fn json(totals: &Totals<Statistics>) -> Value {
         "messages": counts.messages,
         "messages_per_request": messages_per_request,
         "faults": counts.begun_faults,
+        "longest_fault_microseconds": counts.longest_fault,
         "preemptions": counts.preemptions,
         "preemption_sites": counts.preemption_points,
         "steps": counts.steps,
@@ -215,6 +238,9 @@ pub fn lines(totals: &Totals<Statistics>) -> Vec<String> {
     let seconds = time::in_seconds(totals.microseconds);
     let mut lines =
         vec![format!("simulated: {seconds:.0} s; steps: {steps}; faults: {begun_faults}")];
+    if let longest @ 1.. = counts.longest_fault {
+        lines.push(format!("the longest fault lasts {}", time::shown(longest)));
+    }
     lines.push(match (counts.preemptions, counts.preemption_points) {
         (0, _) => "preemptions: none, so races between threads go unseen".to_owned(),
         (count, 0) => format!("preemptions: {count}, only at writes"),

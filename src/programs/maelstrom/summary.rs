@@ -72,6 +72,9 @@ impl Summarize for Test {
         if let Ok(Some(points)) = self.preemption_points(program, plan.seed) {
             totals.statistics.preemption_points = points.count();
         }
+        if *verdict == Verdict::Holds {
+            totals.statistics.longest_fault = statistics::longest_fault(run);
+        }
         for call in run.workload_calls() {
             totals.count_call(kind(&call.request), call.outcome());
         }

@@ -17,7 +17,7 @@ use super::tasks::Tasks;
 use super::template::Placeholders;
 use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::preemptions::LONG_DELAY_MAX;
-use crate::harness::settings::Settings;
+use crate::harness::settings::{Settings, stored_name};
 use crate::harness::time::{self, Time};
 
 /// The path at which each node sees the folder of the cluster file.
@@ -126,9 +126,12 @@ fn placeholders(
     }
     // A parameter may have the name of one of these, as in files of earlier releases.
     let recovery = ("recovery".to_owned(), file.recovery.unwrap_or(RECOVERY_SECONDS).to_string());
+    let load = ("duration".to_owned(), settings.time_limit.to_string());
     let ipv6 =
         members.iter().map(|it| (format!("{}.ipv6", it.name), ipv6_of(it.address).to_string()));
-    for (name, value) in ipv6.chain([recovery]).filter(|it| !file.parameters.contains_key(&it.0)) {
+    for (name, value) in
+        ipv6.chain([recovery, load]).filter(|it| !file.parameters.contains_key(&it.0))
+    {
         values.set(&name, value);
     }
     Ok(values)
@@ -216,7 +219,9 @@ impl Cluster {
 
     /// The cluster that a builder has defined. Its traces store it as a file with this `path`.
     pub fn defined(path: PathBuf, file: &File, settings: &Settings) -> Result<Cluster, String> {
-        Cluster::of(&Source { path, text: file.text(), set: Vec::new() }, file, settings)
+        let options = file.options.iter().map(|(key, it)| (stored_name(key).into(), it.clone()));
+        let text = File { options: options.collect(), ..file.clone() }.text();
+        Cluster::of(&Source { path, text, set: Vec::new() }, file, settings)
     }
 
     /// The message for an error in the definition, which names the cluster file if there is one.

@@ -302,7 +302,7 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
     }
     if settings.nemesis.contains(&Nemesis::Command) {
         if cluster.tasks.faults.is_empty() {
-            return Err("`--nemesis command` needs a `[[fault]]` in the cluster file".into());
+            return Err("`--faults command` needs a `[[fault]]` in the cluster file".into());
         } else if cluster.faulty_servers().is_empty() {
             let request = Nemesis::Command.request(front_end);
             return Err(format!("{request} hits no server: all are spared"));

@@ -280,13 +280,9 @@ impl Summarize for Test {
     fn settings_line(Summary { subject, settings, .. }: &Summary) -> String {
         let Settings { time_limit, rate, nemesis, .. } = settings;
         let mut words = subject.set.clone();
-        let (duration, key) = match settings.front_end {
-            FrontEnd::CommandLine => ("time-limit", "nemesis"),
-            FrontEnd::Builder => ("duration", "faults"),
-        };
-        words.push(format!("{duration}={time_limit} rate={rate}"));
+        words.push(format!("duration={time_limit} rate={rate}"));
         let faults = Vec::from_iter(nemesis.iter().map(|it| it.name(settings.front_end))).join(",");
-        words.push(if faults.is_empty() { "no faults".into() } else { format!("{key}={faults}") });
+        words.push(if faults.is_empty() { "no faults".into() } else { format!("faults={faults}") });
         words.join(" ")
     }
 

@@ -34,7 +34,7 @@ fn bad_options_are_refused_by_name() {
         ("--nodes a --node-count 1 true", "cannot be used with"),
         ("--concurrency 2m true", "2n"),
         ("--rate NaN true", "`--rate` must be"),
-        ("--rate 100000 true", "`--rate` times `--time-limit`"),
+        ("--rate 100000 true", "`--rate` times `--duration`"),
         ("--availability 2 true", "`--availability` must be"),
         ("--consistency-models serialisable true", "no model `serialisable`"),
         ("--partition-kinds ring true", "has no effect"),

@@ -56,7 +56,7 @@ fn replicas_in_memory_survive_only_while_one_is_up() {
     };
     folder.expect(&test("--seeds 0..40 --max-steps 0", "diskless"), 1, "violates \"eventual\"");
     let minority = "--seeds 0..3 --nemesis-targets minority";
-    folder.expect(&test(minority, "diskless"), 0, "nemesis-targets=minority");
+    folder.expect(&test(minority, "diskless"), 0, "fault-targets=minority");
     folder.expect(&test("--seeds 0..3 --nemesis-targets all", "none"), 0, "no violation");
 }
 

@@ -27,6 +27,7 @@ mod findings;
 mod harness;
 mod languages;
 mod machines;
+mod names;
 mod node;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod other_machines;
@@ -40,6 +41,7 @@ mod races;
 mod racy_node;
 mod recovery;
 mod refinement;
+mod regressions;
 #[cfg(target_os = "linux")]
 mod server_nodes;
 mod servers;
@@ -93,6 +95,7 @@ fn main() -> ExitCode {
         harness::all,
         languages::all,
         machines::all,
+        names::all,
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         other_machines::all,
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
@@ -102,6 +105,7 @@ fn main() -> ExitCode {
         races::all,
         recovery::all,
         refinement::all,
+        regressions::all,
         servers::all,
         skips::all,
         steps::all,

@@ -69,7 +69,7 @@ fn a_pass_names_what_no_power_loss_has_tested() {
     let echo =
         crate::common::test_of("echo", &format!("{options} --time-limit 1 --nodes 1"), "none");
     folder.expect(&echo, 0, "no power loss has found anything unsynced");
-    let refusal = "`--nemesis power-loss` is not possible in real time";
+    let refusal = "`--faults power-loss` is not possible in real time";
     folder.expect(&test(&format!("{options} --real-time"), "none"), 2, refusal);
 }
 

@@ -109,4 +109,5 @@ fn nightly_the_page_on_real_servers_shows_what_is_printed() {
     folder.expect_as_on_page(part);
     let file = folder.read("store/cluster.toml");
     assert!(file.contains(first_block(part, "toml")), "the guide's file is no excerpt of {file}");
+    Folder::new().expect_as_on_page(include_str!("../../../docs/regressions.md"));
 }

@@ -86,6 +86,11 @@ const SLOW: &[&str] = &[
     "the_final_write_is_read_back",
     "the_final_write_waits_for_clients_with_their_own_history",
     "unserved_clients_do_not_excuse_each_other",
+    // regressions.rs
+    "a_kept_bug_of_a_cluster_fails_its_test_until_it_is_fixed",
+    "a_kept_trace_decides_shards_and_a_test_that_keeps_going",
+    "a_kept_trace_follows_its_cluster_file",
+    "a_kept_trace_is_replayed_or_the_report_says_why_not",
     // skips.rs
     "a_fault_that_never_happens_is_vacuous",
     "a_node_that_stops_answering_one_type_of_request_fails",

@@ -79,7 +79,7 @@ impl Simulation<'_> {
         if self.recorded_bytes > RECORDED_MEGABYTES_MAX << 20 {
             return Err(Stop::TooLarge(format!(
                 "with the output of {} in step {}, the run exceeds {RECORDED_MEGABYTES_MAX} MB: \
-                 log less, or lower `--rate` or `--time-limit`",
+                 log less, or lower `--rate` or `--duration`",
                 self.run.names.of_node(node),
                 step + 1
             )));

@@ -135,7 +135,7 @@ const PAGES: [Page; 10] = [
         examples: [
             ("test cluster.toml --save bug.json", "real servers and their clients"),
             ("test -w echo -- ./node", "a node that speaks Maelstrom's protocol"),
-            ("test -w lin-kv --nemesis partition -- ./node", "with faults"),
+            ("test -w lin-kv --faults partition -- ./node", "with faults"),
         ],
         groups: &[],
     },
