@@ -312,7 +312,7 @@ fn the_tutorial_describes_its_crate_correctly() {
 
     let main = "fn main() -> std::process::ExitCode { seedbed::main(scenarios()) }";
     write_all(&folder, &[("examples/token.rs", &(fixed + main))]);
-    for (fault, status) in [("torn=1", 0), ("lost_saves=1", 1)] {
+    for (fault, status) in [("torn=1", 0), ("power_losses=1", 1)] {
         let check = format!("-- check token/passed --set {fault}");
         assert!(docs.contains(main) && docs.contains(&check), "the tutorial lacks {check}");
         let command = format!("run --quiet --example token {check}");

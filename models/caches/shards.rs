@@ -345,7 +345,7 @@ pub fn scenarios() -> Vec<Scenario<Sharded>> {
         .variant("all-faults")
         .about("Under every kind of fault, each shard ends at the node that the ring assigns.")
         .small(|world| world.clients(1).calls(4).partitions(0).duplicates(0))
-        .small(|world| world.crashes(3).torn(2).lost_saves(1))
+        .small(|world| world.crashes(3).torn(2).power_losses(1))
         .large(|world| {
             world.nodes(5).calls(7).duplicates(10).crashes(4).torn(3).cancels(3).drift(1)
         })

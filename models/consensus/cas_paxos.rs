@@ -344,8 +344,8 @@ fn all_faults() -> Scenario<CasPaxos> {
         .variant("all-faults")
         .about("Under every kind of fault, the register is linearizable.")
         .with(|config| config.timeout = Some(20))
-        .small(|world| world.calls(1).clients(1).nodes(4).crashes(1).torn(1).lost_saves(1))
-        .large(|world| world.duplicates(20).pauses(2).lost_saves(3).cancels(4))
+        .small(|world| world.calls(1).clients(1).nodes(4).crashes(1).torn(1).power_losses(1))
+        .large(|world| world.duplicates(20).pauses(2).power_losses(3).cancels(4))
         .large(|world| world.partitions(2).partition_kinds(PartitionKind::ALL))
         .large(|world| world.in_flight(InFlight::Dropped))
         .always(DURABLE, |system| {

@@ -150,7 +150,7 @@ pub(super) fn all_faults<P: Commit>() -> Scenario<P> {
         // Retransmissions would pile up without limit at a node that is cut off or paused.
         .small(|world| world.in_flight(InFlight::Dropped).pause(1))
         .large(|world| worlds::rough(world).links(Links::Unordered).nodes(5).drift(1))
-        .large(|world| world.losses(20).pauses(6).crashes(4).torn(2).lost_saves(2).cancels(1))
+        .large(|world| world.losses(20).pauses(6).crashes(4).torn(2).power_losses(2).cancels(1))
         .unaffected(["drift"], "the timeout allows for it")
         .unaffected(["reordering"], "the order of the votes does not change the decision")
         .in_the_end(DECIDES, |system| {

@@ -365,7 +365,7 @@ fn all_faults() -> Scenario<MultiPaxos> {
         .named("multi-paxos/all-faults")
         .about("Under every kind of fault, leaders propose only safe values.")
         .nodes_min(2)
-        .small(|world| world.nodes(2).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.nodes(2).crashes(1).torn(1).power_losses(1))
         .large(|world| world.nodes(5).clients(4).calls(3).losses(8).duplicates(3).pauses(2))
         .large(|world| world.partitions(2).partition_kinds(PartitionKind::ALL))
         .large(|world| world.in_flight(InFlight::Dropped).crashes(4).torn(2).cancels(4))

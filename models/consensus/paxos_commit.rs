@@ -294,7 +294,7 @@ pub fn scenarios() -> Vec<Scenario<PaxosCommit>> {
     let all_faults = commit::all_faults::<PaxosCommit>()
         .named("paxos-commit/all-faults")
         .about("Under every kind of fault, leaders propose only safe votes, and all nodes decide.")
-        .small(|world| world.nodes(2).duplicates(1).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.nodes(2).duplicates(1).crashes(1).torn(1).power_losses(1))
         .monitor_nodes(SAFE, Voting::default(), votes_are_safe)
         .always(DURABLE, voting::is_durable)
         .covers([COMMITS.name, RECOVERS.name])
@@ -302,7 +302,7 @@ pub fn scenarios() -> Vec<Scenario<PaxosCommit>> {
     let three_nodes = all_faults
         .variant("three-nodes")
         .about("With three acceptors and a crash, a new leader proposes only safe votes.")
-        .small(|world| world.nodes(3).duplicates(0).torn(0).lost_saves(0))
+        .small(|world| world.nodes(3).duplicates(0).torn(0).power_losses(0))
         .large(|world| world.nodes(3));
     let no_faults = commit::no_faults::<PaxosCommit>(|(_, msg)| *msg == Msg::Prepare)
         .named("paxos-commit/no-faults")

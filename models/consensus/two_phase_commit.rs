@@ -163,7 +163,7 @@ pub fn scenarios() -> Vec<Scenario<TwoPhaseCommit>> {
     let all_faults = commit::all_faults::<TwoPhaseCommit>()
         .named("two-phase-commit/all-faults")
         .about("Under every kind of fault, all nodes learn the decision that the votes allow.")
-        .small(|world| world.nodes(2).duplicates(1).crashes(2).torn(1).lost_saves(1))
+        .small(|world| world.nodes(2).duplicates(1).crashes(2).torn(1).power_losses(1))
         .deployable();
     let no_faults = commit::no_faults::<TwoPhaseCommit>(|msg| *msg == Msg::Ask)
         .named("two-phase-commit/no-faults")

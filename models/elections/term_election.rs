@@ -374,9 +374,9 @@ fn all_faults(elections: &Scenario<TermElection>) -> Vec<Scenario<TermElection>>
     let all = elections
         .variant("all-faults")
         .about("Under every fault, a call returns the node that was elected in its node's term.")
-        .small(|world| world.clients(2).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.clients(2).crashes(1).torn(1).power_losses(1))
         .large(|world| world.nodes(5).clients(3).calls(4).losses(3).duplicates(5).partitions(2))
-        .large(|world| world.pauses(2).crashes(4).torn(2).lost_saves(2).cancels(2))
+        .large(|world| world.pauses(2).crashes(4).torn(2).power_losses(2).cancels(2))
         .may_block()
         .monitor_nodes(ELECTED, BTreeSet::new(), |elected, event, node| match (event, node) {
             (Event::Marked(winner, mark), _) if let Some(term) = mark.of(IS_ELECTED) => {

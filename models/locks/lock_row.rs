@@ -243,7 +243,7 @@ pub fn scenarios() -> Vec<Scenario<LockRow>> {
         .about("A partition delays a grant, and the client's lease still expires first.")
         .small(|world| world.pauses(0).partitions(1))
         .large(|world| network_faults(world).delay(0..=0).pauses(0))
-        .large(|world| world.crashes(4).torn(2).lost_saves(3))
+        .large(|world| world.crashes(4).torn(2).power_losses(3))
         .calls_return();
     let lossy = partitioned
         .variant("lossy")
@@ -321,7 +321,7 @@ fn all_faults() -> Scenario<LockRow> {
         .small(|world| world.calls(2).delay(1..=2).horizon(6).cancels(1))
         .large(|world| world.nodes(4).clients(3).calls(15).scale(10).delay(0..=2).horizon(600))
         .large(|world| network_faults(world).pauses(4).pause(6).cancels(6).skew(10))
-        .large(|world| world.crashes(4).torn(2).lost_saves(3))
+        .large(|world| world.crashes(4).torn(2).power_losses(3))
         .monitor(ASKS, BTreeSet::new(), |connecting, event| {
             match event {
                 Event::Called(call, _, Op::Acquire) => drop(connecting.insert(*call)),

@@ -434,9 +434,9 @@ fn all_faults() -> Scenario<QuorumLock> {
         .named("quorum-lock/all-faults")
         .about("At most one client believes it has the lock, and every lease ends.")
         .small(|world| world.clocks(Clocks::Perfect).delay(1..=1))
-        .small(|world| world.crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.crashes(1).torn(1).power_losses(1))
         .large(|world| world.clients(3).calls(15).joins(0).scale(4).drift(1).delay(0..=2))
-        .large(|world| network_faults(world).crashes(4).torn(2).lost_saves(2).cancels(2))
+        .large(|world| network_faults(world).crashes(4).torn(2).power_losses(2).cancels(2))
         .large(wall_clock_faults)
         .always(REMEMBERS, |system| {
             SERVERS.iter().all(|&node| {

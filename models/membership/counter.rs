@@ -184,7 +184,9 @@ fn replicas() -> Scenario<Counter> {
         .in_flight(InFlight::Dropped)
         .small(|world| world.delay(0..=0).duplicates(1).partitions(1))
         .large(|world| world.nodes(4).clients(3).calls(3).scale(10).delay(0..=2))
-        .large(|world| world.losses(5).duplicates(5).partitions(2).crashes(2).torn(1).lost_saves(1))
+        .large(|world| {
+            world.losses(5).duplicates(5).partitions(2).crashes(2).torn(1).power_losses(1)
+        })
         .large(|world| world.partition_kinds(PartitionKind::ALL))
         // An answer arrives before the next question.
         .configure(|config, world| config.interval = 2 * world.longest_delay() + 1)
@@ -213,7 +215,7 @@ pub fn scenarios() -> Vec<Scenario<Counter>> {
     let crashes = maximum
         .variant("crashes")
         .about("A replica persists each increment before acknowledging it, and may crash.")
-        .small(|world| world.duplicates(0).partitions(0).crashes(1).lost_saves(1))
+        .small(|world| world.duplicates(0).partitions(0).crashes(1).power_losses(1))
         .covers([]);
     let all_faults = crashes
         .variant("all-faults")

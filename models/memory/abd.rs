@@ -301,7 +301,7 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
     let crashes = single_writer
         .variant("crashes")
         .about("A replica that crashes, even within a step, recovers every value it acknowledged.")
-        .small(|world| world.calls(1).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.calls(1).crashes(1).torn(1).power_losses(1))
         .large(|world| world.nodes(3))
         .covers([COMES_BACK.name, WRITES_BACK.name]);
     let lossy = single_writer
@@ -376,7 +376,7 @@ fn single_replica() -> Scenario<Abd> {
     single_writer()
         .variant("single-replica")
         .about("One replica is a majority by itself, and returns only values that are durable.")
-        .small(|world| world.nodes(1).crashes(2).torn(1).lost_saves(1))
+        .small(|world| world.nodes(1).crashes(2).torn(1).power_losses(1))
         .large(|world| world.nodes(1).losses(0).duplicates(0).partitions(0).pauses(0).cancels(0))
         .covers([COMES_BACK.name])
 }
@@ -394,7 +394,7 @@ fn single_writer() -> Scenario<Abd> {
     .about("A single writer timestamps its writes, and each read writes its value back.")
     .calls(2)
     .large(|world| world.nodes(5).clients(4).calls(6).losses(3).duplicates(3).partitions(2))
-    .large(|world| world.crashes(3).torn(2).lost_saves(2).pauses(1).cancels(1))
+    .large(|world| world.crashes(3).torn(2).power_losses(2).pauses(1).cancels(1))
     .workload(|client| {
         let write = Op::Write(client.unique());
         let half = client.params.calls.div_ceil(2);

@@ -402,7 +402,7 @@ fn contended() -> Scenario<LeasedRelease> {
         .variant("leased-contended")
         .about("A holder keeps the lock for its lease, and a retransmission gets no second lease.")
         .calls(1)
-        .large(|world| world.calls(10).crashes(0).torn(0).lost_saves(0))
+        .large(|world| world.calls(10).crashes(0).torn(0).power_losses(0))
         .monitor(EXCLUSIVE, None, is_exclusive)
         .monitor(ONE_LEASE, BTreeMap::new(), grants_once)
         .covers([TAKES_BACK.name])

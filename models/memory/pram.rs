@@ -207,7 +207,7 @@ fn crashes(lossy: &Scenario<Reliable<Pram>>) -> [Scenario<Reliable<Pram>>; 4] {
     let crashes = lossy
         .variant("crashes")
         .about("A node persists each step before it sends, so no kind of crash loses an update.")
-        .small(|world| world.partitions(0).torn(1).lost_saves(1));
+        .small(|world| world.partitions(0).torn(1).power_losses(1));
     [
         crashes.clone(),
         crashes

@@ -56,12 +56,12 @@ fn keeps_to_capacity(replica: &Node<'_, Replica>) -> bool {
 
 /// A single replica crashes between a save and its sync, restarts, and then loses power.
 fn power_loss(tokens: &Scenario<Replica>) -> Scenario<Replica> {
-    let alone = Params::default().nodes(1).calls(3).crashes(2).torn(1).lost_saves(1);
+    let alone = Params::default().nodes(1).calls(3).crashes(2).torn(1).power_losses(1);
     tokens
         .variant("power-loss")
         .about("A replica syncs its log at a restart, so no power loss undoes what a read saw.")
         .params(alone.clone())
-        .large(move |_| alone.clone().clients(4).calls(12).crashes(6).torn(3).lost_saves(3))
+        .large(move |_| alone.clone().clients(4).calls(12).crashes(6).torn(3).power_losses(3))
         .covers([])
 }
 

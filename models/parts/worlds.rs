@@ -28,7 +28,7 @@ pub fn rough(world: Params) -> Params {
 
 /// Adds crashes, which may occur in the middle of a step and lose unsynced writes.
 pub fn crashing(world: Params) -> Params {
-    world.crashes(2).torn(1).lost_saves(1)
+    world.crashes(2).torn(1).power_losses(1)
 }
 
 /// For [`Scenario::adapt`]: spares the servers in a world with crashes.

@@ -326,7 +326,7 @@ pub fn scenarios() -> Vec<Scenario<Machine>> {
         exactly
             .variant("crashes")
             .about("The buffer is on disk, so a crash loses only the items of pending calls.")
-            .small(|world| world.partitions(0).crashes(1).torn(1).lost_saves(1))
+            .small(|world| world.partitions(0).crashes(1).torn(1).power_losses(1))
             .large(worlds::crashing),
         all_faults().adapt(at_least_without_crashes),
         all_faults()

@@ -347,8 +347,8 @@ pub(super) fn all_faults(name: &'static str, is_apportioned: bool) -> Scenario<R
     base(is_apportioned)
         .named(name)
         .about("The register stays linearizable while all replicas but one crash.")
-        .small(|world| world.nodes(3).calls(1).torn(1).lost_saves(1).cancels(1))
-        .large(|world| world.nodes(6).crashes(4).torn(2).lost_saves(2).duplicates(4).cancels(2))
+        .small(|world| world.nodes(3).calls(1).torn(1).power_losses(1).cancels(1))
+        .large(|world| world.nodes(6).crashes(4).torn(2).power_losses(2).duplicates(4).cancels(2))
         .large(|world| world.partition_kinds(PartitionKind::ALL))
         .property(accepts_calls(is_apportioned))
 }

@@ -260,7 +260,7 @@ pub fn scenarios() -> Vec<Scenario<Member>> {
     let crashes = any
         .variant("crashes")
         .about("The leader restarts with its log, and a follower fetches it again.")
-        .small(|world| world.partitions(0).crashes(1).lost_saves(1))
+        .small(|world| world.partitions(0).crashes(1).power_losses(1))
         .covers([RESTARTS.name]);
     let twice = crashes
         .variant("crashes-twice")

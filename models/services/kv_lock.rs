@@ -186,7 +186,7 @@ fn more_on_server() -> [Scenario<Node<OneServer<Kv>>>; 4] {
         .about("At most one client holds the lock, under every fault of the network and the nodes.")
         .duplicates(1)
         .large(|world| network_faults(rough(world.nodes(4).clients(3).calls(10))))
-        .large(|world| world.pauses(2).lost_saves(2).cancels(2));
+        .large(|world| world.pauses(2).power_losses(2).cancels(2));
     let crashes = all_faults
         .variant("crashes")
         .about("The server crashes, even within a step, and still grants the lock only once.")

@@ -157,7 +157,7 @@ pub fn scenarios() -> Vec<Scenario<Node<Replica>>> {
         .variant("all-faults")
         .about("The register stays linearizable under all faults together.")
         .small(|world| worlds::timed(world).prompt(false).clients(1).duplicates(1))
-        .small(|world| world.crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.crashes(1).torn(1).power_losses(1))
         .large(|world| super::all_faults(world).delay(0..=2).pause(30))
         .always(DURABLE, writes_are_durable);
     vec![

@@ -101,8 +101,8 @@ pub fn scenarios() -> Vec<Scenario<Node<OneServer<Kv>>>> {
     let durable = correct
         .variant("durable")
         .about("The server crashes, but loses only unsynced writes that it never acknowledged.")
-        .small(|world| world.losses(0).crashes(1).lost_saves(1))
-        .large(|world| world.crashes(3).lost_saves(3))
+        .small(|world| world.losses(0).crashes(1).power_losses(1))
+        .large(|world| world.crashes(3).power_losses(3))
         .workload(|client| {
             // The others make half as many calls: this is enough to see what the server lost.
             let is_over = client.id > 0 && 2 * u32::from(client.number) >= client.params.calls;
@@ -127,7 +127,7 @@ pub fn scenarios() -> Vec<Scenario<Node<OneServer<Kv>>>> {
         correct
             .variant("one-server-all-faults")
             .about("A map on one server stays linearizable under all faults together.")
-            .small(|world| world.nodes(2).clients(1).losses(0).crashes(2).torn(1).lost_saves(1))
+            .small(|world| world.nodes(2).clients(1).losses(0).crashes(2).torn(1).power_losses(1))
             .large(all_faults),
         timely.clone(),
         timely

@@ -255,7 +255,7 @@ pub fn scenarios() -> Vec<Scenario<Node<Replicated<Kv>>>> {
         .about("A map on five servers stays linearizable under all faults together.")
         // Clocks leave room for the read: without them, this world has millions of transitions.
         .small(|world| worlds::timed(world).losses(0).duplicates(1))
-        .small(|world| world.crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.crashes(1).torn(1).power_losses(1))
         .large(|world| Params { clocks: Clocks::Asynchronous, delay: None, ..world })
         .large(|world| all_faults(world).nodes(8).calls(3))
         .always(DURABLE, decisions_are_durable);

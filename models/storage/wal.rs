@@ -364,10 +364,10 @@ fn base(name: &'static str) -> Scenario<Store> {
         .needs("one node: the store is not replicated", |_, it| it.nodes == 1)
         .deployable_on_files()
         .fifo()
-        .small(|world| world.nodes(1).clients(1).calls(3).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.nodes(1).clients(1).calls(3).crashes(1).torn(1).power_losses(1))
         .fault_budget(FSYNC_FAILURES, 1)
         .fault_budget(FULL_DISKS, 1)
-        .large(|world| world.calls(15).crashes(12).torn(8).lost_saves(8))
+        .large(|world| world.calls(15).crashes(12).torn(8).power_losses(8))
         .large_fault_budget(FSYNC_FAILURES, 3)
         .large_fault_budget(FULL_DISKS, 3)
         .workload(next_call)
@@ -450,7 +450,7 @@ fn reused_log(correct: &Scenario<Store>) -> Vec<Scenario<Store>> {
         .with(|config| config.reuses_log = true)
         .crashes(2)
         // A longer run with a longer log has more crashes between an append and its fsync.
-        .large(|world| world.calls(30).crashes(30).torn(15).lost_saves(30))
+        .large(|world| world.calls(30).crashes(30).torn(15).power_losses(30))
         .configure(|config, world| config.log_records_max = (world.calls as usize / 5).max(2));
     let crashing = without(FULL_DISKS, &reused);
     vec![
@@ -470,7 +470,7 @@ fn reused_log(correct: &Scenario<Store>) -> Vec<Scenario<Store>> {
 fn corrupted() -> Vec<Scenario<Store>> {
     let corrupted = without(FULL_DISKS, &without(FSYNC_FAILURES, &base("wal/corrupted")))
         .about("A store fails its calls if its manifest or its checkpoint is corrupted.")
-        .small(|world| world.torn(0).lost_saves(0))
+        .small(|world| world.torn(0).power_losses(0))
         .fault_budget(CORRUPTIONS, 1)
         .large_fault_budget(CORRUPTIONS, 1)
         .monitor_nodes(KEEPS_KEYS, Served::default(), keeps_keys)

@@ -18,7 +18,7 @@ fn a_crash_before_a_sync_and_then_a_power_loss_break_no_small_world() {
     let catalogue = models::scenarios();
     for name in ["pram/lossy", "counter/crashes", "remote-channel/crashes", "service/durable"] {
         let scenario = named(&catalogue, name).expect("it is in the catalogue");
-        let params = with(scenario, &scenario.small, ["crashes=2", "torn=1", "lost_saves=1"]);
+        let params = with(scenario, &scenario.small, ["crashes=2", "torn=1", "power_losses=1"]);
         let report = scenario.check(&params, CheckOptions::default()).expect("it is checkable");
         assert_eq!(report.verdict.word(), "holds", "{report}");
     }
@@ -44,7 +44,7 @@ fn assert_only_an_unsynced_boot_fails(seeds: u64) {
             // Its clients keep two calls in reserve for each crash.
             large.calls += 2 * 12;
         }
-        let params = with(scenario, &large, ["crashes=12", "torn=12", "lost_saves=12"]);
+        let params = with(scenario, &large, ["crashes=12", "torn=12", "power_losses=12"]);
         let report = scenario.simulate(&params, Runner::Fast, &until_failure(seeds));
         report.expect("it can be simulated").violations.first().map(|failure| failure.seed)
     };

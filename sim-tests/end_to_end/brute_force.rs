@@ -188,7 +188,7 @@ fn compare(mix: Mix, crashes: u32, has_enough: fn(&Tally) -> bool) -> Tally {
         if !is_needed(case, 60, has_enough(&tally)) {
             break;
         }
-        let world = mix.world(&mut dice).crashes(crashes).lost_saves(crashes / 2);
+        let world = mix.world(&mut dice).crashes(crashes).power_losses(crashes / 2);
         let Some(views) = brute_force(&world) else { continue };
         for wanted in views.iter().copied().rev().step_by(views.len().div_ceil(6)) {
             let scenario = scenario(&world, move |view| *view != wanted);

@@ -41,7 +41,7 @@ fn has_record(system: &System<'_, Scripted>, node: NodeId) -> bool {
 fn announces(after_append: &[Command]) -> Scenario<Scripted> {
     let script = with_log(&[&[&[Append("log", 1)], after_append].concat()]);
     let script = Script { on_message: vec![Create("told")], ..script };
-    script.scenario().nodes(2).crashes(1).torn(1).lost_saves(1).always(DURABLE, |system| {
+    script.scenario().nodes(2).crashes(1).torn(1).power_losses(1).always(DURABLE, |system| {
         system.durable(N1).cached("told").is_none() || has_record(system, N0)
     })
 }
@@ -95,9 +95,9 @@ fn a_recipe_reads_what_each_kind_of_server_has_synced() {
             .calls(1)
             .crashes(1)
             .torn(1)
-            .lost_saves(1)
+            .power_losses(1)
             .schedule(|it| it.faulty_nodes([server]))
-            .large(|world| world.calls(5).crashes(5).lost_saves(5))
+            .large(|world| world.calls(5).crashes(5).power_losses(5))
             .workload(move |client| (client.node(), AnyValue::new(server)))
             .monitor(DURABLE, (), |(), event| match event {
                 Event::Ended(_, Outcome::Ok(ret)) => {

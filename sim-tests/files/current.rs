@@ -79,7 +79,7 @@ pub fn synced() -> Scenario<Database> {
         .clients(1)
         .crashes(2)
         .torn(2)
-        .lost_saves(2)
+        .power_losses(2)
         .workload(|_| (NodeId(0), ()))
         .each_node(HAS_MANIFEST, |node| node.has_manifest)
 }

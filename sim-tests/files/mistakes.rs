@@ -116,7 +116,7 @@ fn assert_found<P: Protocol>(scenario: Scenario<P>, text: &str) {
 
 #[test]
 fn a_store_without_a_mistake_holds() {
-    let store = store(Mistake::None).crashes(2).torn(2).lost_saves(2);
+    let store = store(Mistake::None).crashes(2).torn(2).power_losses(2);
     store.check().assert_holds();
     let campaign = Campaign::of_seeds(0..100).scheduler(Scheduler::Mix).refine().jobs(1);
     store.campaign(campaign).assert_holds();
@@ -130,7 +130,7 @@ fn a_crash_in_the_first_boot_leaves_a_file_without_a_header() {
 
 #[test]
 fn a_torn_record_keeps_a_node_from_starting() {
-    let store = store(Mistake::RefusesTornRecord).crashes(1).torn(1).lost_saves(1);
+    let store = store(Mistake::RefusesTornRecord).crashes(1).torn(1).power_losses(1);
     assert_found(store, "n0 exits in every boot");
 }
 
@@ -142,7 +142,7 @@ fn a_write_into_a_hole_finds_the_disk_full() {
 #[test]
 fn a_failed_fsync_writes_only_the_end_of_a_batch() {
     let store = store(Mistake::TrustsEndOfBatch).fault_budget(FSYNC_FAILURES, 1).crashes(1);
-    assert_found(store.lost_saves(1), "fails: record 1 of data did not reach the disk");
+    assert_found(store.power_losses(1), "fails: record 1 of data did not reach the disk");
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn a_record_that_was_read_back_is_evicted() {
 
 #[test]
 fn the_power_fails_after_a_clean_shutdown() {
-    assert_found(store(Mistake::MarksEarly).crashes(1).lost_saves(1), "n0 loses power");
+    assert_found(store(Mistake::MarksEarly).crashes(1).power_losses(1), "n0 loses power");
 }
 
 /// A node without files, whose boot exits if a function says so.

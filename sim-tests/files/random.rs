@@ -151,7 +151,7 @@ fn scenario(case: &Case) -> Scenario<Scripted> {
         .scenario()
         .crashes(budgets.crashes)
         .torn(budgets.torn)
-        .lost_saves(budgets.power_losses)
+        .power_losses(budgets.power_losses)
         .fault_budget(FSYNC_FAILURES, budgets.fsync_failures)
         .fault_budget(FULL_DISKS, budgets.full_disks)
         .fault_budget(CORRUPTIONS, budgets.corruptions)

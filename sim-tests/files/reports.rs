@@ -71,14 +71,14 @@ fn a_listing_says_which_operation_a_power_loss_has_lost() {
         ),
     ];
     for (commands, files, loss) in cases {
-        let scenario = never(call(commands).crashes(1).lost_saves(1), files);
+        let scenario = never(call(commands).crashes(1).power_losses(1), files);
         assert_told(scenario, &["n0 loses power", &format!("n0 lost power: {loss}")]);
     }
 }
 
 #[test]
 fn a_listing_names_the_operation_before_which_a_step_is_torn() {
-    let scenario = call(&[Append("log", 2), Fsync("log")]).crashes(1).torn(1).lost_saves(1);
+    let scenario = call(&[Append("log", 2), Fsync("log")]).crashes(1).torn(1).power_losses(1);
     assert_told(never(scenario, "log=[1 ?]"), &["and loses power before fsync(log)"]);
     let scenario = call(&[Create("tmp"), Rename("tmp", "log")]).crashes(1).torn(1);
     assert_told(never(scenario, "log=[1] tmp=[]"), &["and crashes before rename(tmp, log)"]);
@@ -113,7 +113,7 @@ fn a_listing_says_what_each_named_fault_has_done() {
 #[test]
 fn a_listing_tells_a_power_loss_from_a_failed_fsync_before_it() {
     let commands = [Overwrite("log", 0, 2), Fsync("log"), Overwrite("log", 1, 3)];
-    let scenario = call(&commands).crashes(1).lost_saves(1).fault_budget(FSYNC_FAILURES, 1);
+    let scenario = call(&commands).crashes(1).power_losses(1).fault_budget(FSYNC_FAILURES, 1);
     let scenario = scenario.monitor_nodes("a boot finds the cache", None, |cached, event, node| {
         match (event, node) {
             (Event::Ended(..), Some(node)) => *cached = node.disk().cached("log"),
@@ -149,7 +149,7 @@ fn assert_explained(scenario: Scenario<Scripted>) {
 #[test]
 #[ignore = "slow"]
 fn a_power_loss_with_too_many_outcomes_to_list_is_explained() {
-    let scenario = call(&[Append("log", 1); 25]).crashes(1).lost_saves(1);
+    let scenario = call(&[Append("log", 1); 25]).crashes(1).power_losses(1);
     assert_explained(scenario.each_node("the log has no gap", |node| !node.report.contains("? 1")));
 }
 
@@ -174,8 +174,8 @@ fn notes(scenario: Scenario<Scripted>) -> [String; 2] {
 fn a_pass_without_a_power_loss_says_so() {
     let synced = || call(&[Append("log", 2), Fsync("log")]).crashes(1);
     let cases = [
-        (synced(), "set `crashes` and `lost_saves`"),
-        (synced().lost_saves(1), "set `torn` for one in the middle of a step"),
+        (synced(), "set `crashes` and `power_losses`"),
+        (synced().power_losses(1), "set `torn` for one in the middle of a step"),
     ];
     for (scenario, advice) in cases {
         for notes in notes(scenario) {
@@ -183,10 +183,10 @@ fn a_pass_without_a_power_loss_says_so() {
             assert!(notes.lines().any(is_note), "{notes}");
         }
     }
-    for notes in notes(synced().lost_saves(1).torn(1)) {
+    for notes in notes(synced().power_losses(1).torn(1)) {
         assert!(!notes.contains(NO_POWER_LOSS), "{notes}");
     }
-    let printed = current::synced().lost_saves(0).with_bug(Bug::NoSyncAfterRename).check();
+    let printed = current::synced().power_losses(0).with_bug(Bug::NoSyncAfterRename).check();
     assert!(printed.to_string().contains(NO_POWER_LOSS), "{printed}");
 }
 
@@ -227,7 +227,7 @@ fn set_reaches_the_budgets_and_a_trace_keeps_them() {
 
 #[test]
 fn the_settings_of_files_are_refused_in_a_world_without_files() {
-    let plain = toys(quiet(1).crashes(1).lost_saves(1), idle, listen);
+    let plain = toys(quiet(1).crashes(1).power_losses(1), idle, listen);
     for fault in [FSYNC_FAILURES, FULL_DISKS, CORRUPTIONS, REPLACED_DISKS] {
         let refusal = format!("{} has no effect without files", fault.name);
         assert_refused(&plain.clone().into(), &format!("{}=1", fault.name), &refusal);
@@ -250,7 +250,7 @@ fn a_bad_budget_is_refused_by_name() {
         ("overflow=1", "overflows"),
         ("fsync_failure=1", "fsync_failures"),
         ("breaks=1", "breaks has no effect without connections"),
-        ("write_order=prefix", "write_order has no effect without files and `lost_saves`"),
+        ("write_order=prefix", "write_order has no effect without files and `power_losses`"),
         ("write_order=sorted", "expected `any` or `prefix`"),
     ] {
         assert_refused(&scenario, settings, words);

@@ -91,7 +91,7 @@ fn crashes_and_seeded_bugs_work() {
 
 #[test]
 fn a_power_loss_loses_what_was_not_synced() {
-    assert_told_apart(ids().torn(1), ids().lost_saves(1), IDS_INCREASE);
+    assert_told_apart(ids().torn(1), ids().power_losses(1), IDS_INCREASE);
 }
 
 #[test]
@@ -283,7 +283,7 @@ fn id_service() -> Scenario<Adapter<IdService>> {
 
 #[test]
 fn files_and_sockets_work_under_a_power_loss() {
-    let service = id_service().crashes(1).lost_saves(1);
+    let service = id_service().crashes(1).power_losses(1);
     assert_told_apart(service.clone(), service.breaks(NoDirectorySync, IDS_INCREASE), IDS_INCREASE);
 }
 

@@ -56,7 +56,7 @@ fn check_finds_a_shortest_run_of_a_broken_host() {
     let cases = [
         (Bug::ForgetsVote, ONE_LEADER, two_elections.clone().nodes(3), 8),
         (Bug::ForgetsLog, NO_PANIC, crash, 7),
-        (Bug::NoSync, NO_PANIC, two_elections.clone().lost_saves(1), 10),
+        (Bug::NoSync, NO_PANIC, two_elections.clone().power_losses(1), 10),
         (Bug::SendBeforeSave, NO_PANIC, two_elections.torn(1), 9),
         (Bug::LocalRead, LINEARIZABLE, bounded(), 9),
     ];

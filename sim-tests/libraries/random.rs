@@ -179,9 +179,9 @@ impl Dice {
         let params = Params::default().nodes(NODES.into()).clients(1).calls(1);
         match self.below(12) {
             0 => params.crashes(1),
-            1 => params.crashes(1).lost_saves(1),
+            1 => params.crashes(1).power_losses(1),
             2 => params.crashes(1).torn(1),
-            3 => params.crashes(1).torn(1).lost_saves(1),
+            3 => params.crashes(1).torn(1).power_losses(1),
             4 => params.losses(1),
             5 => params.duplicates(1),
             6 => params.links(Links::Fifo).calls(2),

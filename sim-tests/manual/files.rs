@@ -39,7 +39,7 @@ fn replace_current(id: u32, ctx: &mut Context<Ids>) -> Result<(), FileError> {
 fn ids() -> Scenario<Ids> {
     Scenario::<Ids>::new()
         .files()
-        .small(|world| world.nodes(1).clients(1).calls(3).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.nodes(1).clients(1).calls(3).crashes(1).torn(1).power_losses(1))
         .fault_budget(FSYNC_FAILURES, 1)
         .workload(|_| (NodeId(0), ()))
         .monitor("IDs increase", 0, |last: &mut u32, event| match event {

@@ -114,7 +114,7 @@ fn correct() -> Scenario<Ids> {
         .losses(1)
         .crashes(1)
         .torn(1)
-        .lost_saves(1)
+        .power_losses(1)
         .large(|world| world.tenfold().nodes(5).clients(3))
         .workload(|client| (client.node(), NextId))
         .covers(["retry"])
@@ -147,7 +147,7 @@ fn both_engines_find_both_bugs() {
 
 #[test]
 fn each_bug_needs_its_kind_of_crash() {
-    correct().with_bug(Bug::NoSync).lost_saves(0).check().assert_holds();
+    correct().with_bug(Bug::NoSync).power_losses(0).check().assert_holds();
     correct().with_bug(Bug::SendBeforeSave).torn(0).check().assert_holds();
 }
 

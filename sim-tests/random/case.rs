@@ -323,7 +323,7 @@ fn faults(features: &Features) -> Vec<&'static [&'static str]> {
         all.extend([&["losses=1"][..], &["losses=1"], &["duplicates=1"]]);
     }
     if has(Disks) {
-        all.extend([&["crashes=1", "lost_saves=1"][..]; 5]);
+        all.extend([&["crashes=1", "power_losses=1"][..]; 5]);
     }
     if has(Files) {
         all.extend([&["fsync_failures=1"][..], &["full_disks=1"], &["corruptions=1"]]);

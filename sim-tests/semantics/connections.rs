@@ -133,10 +133,10 @@ fn the_reset_of_a_close_shifts_no_crash_of_a_stored_trace() {
 fn a_power_loss_breaks_a_closed_connection_and_a_crash_does_not() {
     let world = client(&[Write(0, 1), Close(0)]).crashes(1).schedule(|it| it.faulty_nodes([N0]));
     assert_eq!(orders(world.clone()), [[1]]);
-    let logs = ends(world.clone().lost_saves(1), N1);
+    let logs = ends(world.clone().power_losses(1), N1);
     assert!(logs.iter().any(|log| log.contains(&Accepted(0)) && !log.contains(&Data(0, 1))));
     let campaign = Campaign::of_seeds(0..200).scheduler(Scheduler::Mix).refine().jobs(1);
-    world.lost_saves(1).always("any state", |_| true).campaign(campaign).assert_holds();
+    world.power_losses(1).always("any state", |_| true).campaign(campaign).assert_holds();
 }
 
 #[test]

@@ -274,7 +274,7 @@ fn a_first_boot_that_sends_before_it_saves_is_found() {
     };
     let world = toys(quiet(2).crashes(1).torn(1), saves_first, listen);
     assert_repeats_a_message(world.clone(), false);
-    assert_repeats_a_message(world.lost_saves(1), true);
+    assert_repeats_a_message(world.power_losses(1), true);
 }
 
 #[test]
@@ -313,7 +313,7 @@ fn exiting(params: Params) -> Scenario<Toy> {
 
 #[test]
 fn a_node_that_has_exited_with_unsynced_saves_may_lose_power() {
-    let down = go(&start(exiting(quiet(2).crashes(2).lost_saves(2))), &["n0's timer 1 fires"]);
+    let down = go(&start(exiting(quiet(2).crashes(2).power_losses(2))), &["n0's timer 1 fires"]);
     let losses = |world: &World| {
         Vec::from_iter(words(world).into_iter().filter(|it| it.starts_with("n0 crashes and loses")))
     };
@@ -321,7 +321,7 @@ fn a_node_that_has_exited_with_unsynced_saves_may_lose_power() {
     assert_eq!(Vec::from_iter(lost.iter().map(|world| *typed(world).durable(N0))), [0, 1]);
     assert!(lost.iter().all(|world| losses(world).is_empty()));
     assert_repeats_a_message(exiting(quiet(2).crashes(1)), false);
-    assert_repeats_a_message(exiting(quiet(2).crashes(1).lost_saves(1)), true);
+    assert_repeats_a_message(exiting(quiet(2).crashes(1).power_losses(1)), true);
 }
 
 /// The crash itself could have been the power loss, at a lower cost.

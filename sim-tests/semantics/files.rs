@@ -80,7 +80,7 @@ fn all_reports(scenario: &Scenario<Scripted>, steps: &[Step]) -> Vec<String> {
 
 /// A node that starts with the durable file `a=[1]`, and may crash.
 fn calls(calls: &[&[Command]]) -> Scenario<Scripted> {
-    Script::of_calls(calls).with_file("a", &[1]).scenario().crashes(2).torn(1).lost_saves(2)
+    Script::of_calls(calls).with_file("a", &[1]).scenario().crashes(2).torn(1).power_losses(2)
 }
 
 fn ordered(scenario: Scenario<Scripted>) -> Scenario<Scripted> {
@@ -195,7 +195,7 @@ fn an_operation_belongs_to_its_file_and_not_to_a_name() {
 fn a_removal_takes_a_name_only_from_its_own_file() {
     let script = Script::of_calls(&[&[Rename("a", "b"), Remove("b")]]);
     let script = script.with_file("a", &[1]).with_file("b", &[2]).with_file("c", &[]);
-    let files = last_reports(&script.scenario().crashes(1).lost_saves(1), &[Complete, PowerLoss]);
+    let files = last_reports(&script.scenario().crashes(1).power_losses(1), &[Complete, PowerLoss]);
     assert_eq!(files, ["a=[1] b=[2] c=[]", "b=[1] c=[]", "c=[]"]);
 }
 
@@ -360,6 +360,6 @@ fn a_node_that_is_down_may_lose_power_once_if_it_has_unsynced_operations() {
     let booted = successors(lost, |action| action.torn.is_none());
     let files = BTreeSet::from_iter(booted.iter().filter_map(|world| report(world, N0)));
     assert_eq!(files, ["a=[1 2]", "a=[1 ?]", "a=[1]"].into());
-    assert!(losses(exits().lost_saves(0)).is_empty());
+    assert!(losses(exits().power_losses(0)).is_empty());
     assert!(losses(calls(&[&[Append("a", 2), Fsync("a"), Exit]])).is_empty());
 }

@@ -136,7 +136,7 @@ const LOSES_POWER: &str = "n0 crashes and loses its unsynced saves";
 
 #[test]
 fn the_boot_after_a_power_loss_learns_of_it() {
-    let params = quiet(1).crashes(2).lost_saves(1);
+    let params = quiet(1).crashes(2).power_losses(1);
     assert!(!can(&start(toys(params.clone(), idle, listen)), LOSES_POWER), "nothing is unsynced");
     let world = start(toys(params, logs_power, listen).report_power_loss());
     assert_eq!(log_of(&world, 0), [0]);
@@ -149,7 +149,7 @@ fn the_boot_after_a_power_loss_learns_of_it() {
 
 #[test]
 fn a_boot_that_is_torn_before_any_effect_leaves_the_power_loss_to_the_next_one() {
-    let params = quiet(1).crashes(2).torn(1).lost_saves(1);
+    let params = quiet(1).crashes(2).torn(1).power_losses(1);
     let down = go(&start(toys(params, logs_power, listen).report_power_loss()), &[LOSES_POWER]);
     let log_after = |kept: u32| {
         let torn = format!("n0 restarts, and crashes after {kept} of its effects");
@@ -185,7 +185,7 @@ fn an_exit_performs_only_the_earlier_effects_and_needs_no_budget() {
 
 #[test]
 fn an_exit_is_no_power_loss_and_leaves_the_budgets() {
-    let params = calling(2).crashes(1).torn(1).lost_saves(1);
+    let params = calling(2).crashes(1).torn(1).power_losses(1);
     let world = start(toys(params, logs_disk, exits).report_power_loss());
     let most_kept = world.enabled().into_iter().filter(|it| it.node() == Some(N0));
     assert_eq!(most_kept.filter_map(|it| Some(it.torn?.kept)).max(), Some(2));

@@ -62,6 +62,7 @@ fn is_vain(scenario: Scenario<Toy>, settings: &[&str]) {
     let refused = refusal(scenario, settings).unwrap_or_else(|| panic!("{settings:?} is taken"));
     let names = |setting: &&str| {
         let name = setting.split('=').next().expect("it has a name");
+        let name = name.replace("lost_saves", "power_losses");
         refused.contains(&format!("{name} has no effect without "))
     };
     assert!(settings.iter().any(names), "{settings:?}: {refused}");
@@ -108,6 +109,22 @@ fn every_setting_is_listed() {
     assert_eq!(settings::all().count(), 33);
 }
 
+#[test]
+fn power_losses_are_stored_as_lost_saves() {
+    let params = Params::default().crashes(1).power_losses(1);
+    #[expect(deprecated)]
+    let former = Params::default().crashes(1).lost_saves(1);
+    assert_eq!(params, former);
+    for name in ["power_losses", "lost_saves"] {
+        let mut settings = seedbed::scenario::Settings::from(&Params::default().crashes(1));
+        settings.set(&format!("{name}=1")).expect("it is a setting");
+        assert_eq!([settings.get(name), params.get(name)], [Some(1.into()), Some(1.into())]);
+        assert!(settings.to_string().ends_with("crashes=1 power_losses=1"), "{settings}");
+        assert_eq!(serde_json::json!(settings)["lost_saves"], 1);
+        is_vain(toys(quiet(1), idle, listen), &[&format!("{name}=1")]);
+    }
+}
+
 /// What is off needs nothing.
 #[test]
 fn a_setting_may_always_be_turned_off() {
@@ -133,7 +150,7 @@ fn a_scenario_is_refused_for_what_can_not_happen() {
         ("bandwidth", calling(|params| params.bandwidth = 1)),
         ("shortest_partition", calling(|params| params.shortest_partition = 1)),
         ("torn", calling(|params| params.faults.torn = 1)),
-        ("lost_saves", calling(|params| params.faults.lost_saves = 1)),
+        ("power_losses", calling(|params| params.faults.lost_saves = 1)),
         ("jumps", calling(|params| params.faults.jumps = 1)),
         ("drift", calling(|params| (params.drift, params.clocks) = (1, Clocks::Perfect))),
     ] {

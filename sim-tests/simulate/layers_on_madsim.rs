@@ -83,7 +83,7 @@ impl Protocol for Restless {
 #[test]
 fn exits_and_power_losses_work_together_with_plain_messages_over_connections() {
     let scenario = Scenario::<Restless>::new()
-        .small(|world| world.nodes(3).clients(2).calls(3).crashes(2).torn(1).lost_saves(2))
+        .small(|world| world.nodes(3).clients(2).calls(3).crashes(2).torn(1).power_losses(2))
         .fifo()
         .schedule(|schedule| schedule.connections(true))
         .fault_budget(BREAKS, 1)

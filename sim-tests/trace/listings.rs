@@ -92,7 +92,7 @@ impl Protocol for Writer {
 fn a_save_and_its_sync_are_two_changes() {
     let listing = |calls: u8| {
         let writer = Scenario::<Writer>::new().nodes(1).clients(1).calls(2).crashes(1);
-        let writer = writer.lost_saves(1).workload(|_| (NodeId(0), ()));
+        let writer = writer.power_losses(1).workload(|_| (NodeId(0), ()));
         writer.each_node("few calls", move |node| node.calls < calls).check().to_string()
     };
     let saved = "n0's disk: 0 -> 5 (not synced)";

@@ -42,7 +42,7 @@ fn token(name: &'static str) -> Scenario<Token> {
     Scenario::<Token>::with_config(variable("FIXED").is_some())
         .named(name)
         .crashes(if variable("CALM").is_some() { 0 } else { 1 })
-        .lost_saves(if variable("POWER").is_some() { 1 } else { 0 })
+        .power_losses(if variable("POWER").is_some() { 1 } else { 0 })
         .workload(|_| (NodeId(if variable("ELSEWHERE").is_some() { 1 } else { 0 }), ()))
         .always(variable("PROPERTY").unwrap_or("one token"), |system| {
             system.nodes().filter(|node| node.0).count() <= 1
@@ -51,10 +51,7 @@ fn token(name: &'static str) -> Scenario<Token> {
 
 /// A scenario of two nodes, whose property fails in any larger world.
 fn pair() -> Scenario<Token> {
-    token("token")
-        .crashes(0)
-        .nodes(2)
-        .always("two nodes", |system| system.nodes().count() <= 2)
+    token("token").crashes(0).nodes(2).always("two nodes", |system| system.nodes().count() <= 2)
 }
 
 #[test]

@@ -62,7 +62,7 @@ fn base(name: &'static str) -> Scenario<Paxos> {
 fn all_faults() -> Scenario<Paxos> {
     base("paxos/all-faults")
         .about("Under every kind of fault, proposers propose only safe values.")
-        .small(|world| world.calls(2).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.calls(2).crashes(1).torn(1).power_losses(1))
         .large(|world| world.nodes(9).clients(4).calls(2).losses(60).duplicates(40).pauses(2))
         // Timeouts are often shorter than a ballot, so responses arrive after a retry.
         .large(|world| worlds::timed(world).delay(0..=4))

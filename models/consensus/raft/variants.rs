@@ -125,7 +125,7 @@ fn logs() -> Vec<Variant> {
     let logs = raft("logs", 2)
         .about("Two terms, two requests and a crash: Raft's five safety properties hold.")
         .small(|world| world.clients(2).crashes(1))
-        .large(|world| world.duplicates(6).partitions(2).pauses(2).torn(2).lost_saves(1))
+        .large(|world| world.duplicates(6).partitions(2).pauses(2).torn(2).power_losses(1))
         .alike(0..)
         .covers([OVERWRITES.name]);
     let votes = raft("votes", 2)
@@ -366,9 +366,9 @@ fn single() -> Vec<Variant> {
         .needs("one node, or a `delay` from which timeouts follow", |_, it| {
             it.nodes == 1 || it.delay.is_some()
         })
-        .small(|world| world.nodes(1).calls(2).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.nodes(1).calls(2).crashes(1).torn(1).power_losses(1))
         .clocks(Clocks::Perfect)
-        .large(|world| world.losses(0).crashes(4).torn(3).lost_saves(2));
+        .large(|world| world.losses(0).crashes(4).torn(3).power_losses(2));
     vec![
         single.clone(),
         single

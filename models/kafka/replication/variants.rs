@@ -143,8 +143,8 @@ fn failover() -> Vec<Scenario<Kafka>> {
 fn power_losses() -> Vec<Scenario<Kafka>> {
     let power_loss = with_crashes(durable("kafka/power-loss"))
         .about("A broker that has lost power is not electable before it has caught up.")
-        .lost_saves(1)
-        .large(|world| world.lost_saves(3))
+        .power_losses(1)
+        .large(|world| world.power_losses(3))
         .covers([ELECTS.name, EXPANDS.name]);
     vec![
         power_loss.clone(),
@@ -158,8 +158,8 @@ fn power_losses() -> Vec<Scenario<Kafka>> {
 fn last_known_leader() -> Vec<Scenario<Kafka>> {
     let power_losses = |scenario| {
         without_connections(scenario)
-            .small(|world| world.crashes(2).lost_saves(2))
-            .large(|world| worlds::timed(world).delay(0..=2).nodes(4).crashes(8).lost_saves(6))
+            .small(|world| world.crashes(2).power_losses(2))
+            .large(|world| worlds::timed(world).delay(0..=2).nodes(4).crashes(8).power_losses(6))
             .large(|world| world.partitions(4).losses(12))
             .may_block()
     };
@@ -262,9 +262,9 @@ fn late_messages() -> Vec<Scenario<Kafka>> {
     let failing_follower = |name| {
         durable(name)
             .crashes(1)
-            .lost_saves(1)
+            .power_losses(1)
             .schedule(|schedule| schedule.faulty_nodes([SECOND_BROKER]))
-            .large(|world| world.nodes(4).calls(8).crashes(20).lost_saves(20))
+            .large(|world| world.nodes(4).calls(8).crashes(20).power_losses(20))
     };
     let late_fetch = failing_follower("kafka/late-fetch")
         .about("The leader ignores a fetch on a connection from before a follower's power loss.")
@@ -391,7 +391,7 @@ fn all_faults(scenario: Scenario<Kafka>) -> Scenario<Kafka> {
     scenario
         .small(|world| worlds::timed(world).nodes(5))
         .large(|world| world.drift(1).delay(0..=2).partitions(3).pauses(2).pause(40))
-        .large(|world| world.crashes(3).lost_saves(1).cancels(1))
+        .large(|world| world.crashes(3).power_losses(1).cancels(1))
         .large_fault_budget(BREAKS, 3)
         .in_the_end(AGREE, replicas_agree)
         .adapt(|scenario| {
@@ -409,7 +409,7 @@ pub fn scenarios() -> Vec<Scenario<Kafka>> {
         .about("With unclean elections, the replicas agree even after several power losses.")
         .with(|config| config.unclean_election = true)
         .nodes(4)
-        .large(|world| world.nodes(4).lost_saves(3))
+        .large(|world| world.nodes(4).power_losses(3))
         .may_block();
     let others =
         [cut_follower(), vec![dead_leader(), stale_messages(), together, unclean]].concat();

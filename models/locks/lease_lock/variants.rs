@@ -184,8 +184,8 @@ fn fenced() -> Scenario<LeaseLock> {
         .named("lease-lock/fenced")
         .about("The store rejects stale tokens: writes land in grant order under any timing.")
         .alike(2..)
-        .small(|world| world.nodes(4).calls(2).crashes(1).torn(1).lost_saves(1))
-        .large(|world| world.nodes(5).clients(3).calls(24).crashes(3).torn(2).lost_saves(2))
+        .small(|world| world.nodes(4).calls(2).crashes(1).torn(1).power_losses(1))
+        .large(|world| world.nodes(5).clients(3).calls(24).crashes(3).torn(2).power_losses(2))
         .large(|world| world.losses(2).duplicates(2).partitions(1).pauses(2).cancels(1))
         .covers([REFUSES, EXPIRES, WAITS, TOO_LATE, LAPSES])
 }
@@ -220,7 +220,7 @@ fn all_faults() -> Scenario<LeaseLock> {
         .small(|world| world.nodes(4).calls(2).crashes(1))
         .large(|world| world.nodes(5).clients(3).calls(15).scale(10).drift(2).delay(0..=2))
         .large(|world| network_faults(world).pauses(2).pause(20).cancels(2))
-        .large(|world| wall_clock_faults(world).crashes(3).torn(2).lost_saves(2))
+        .large(|world| wall_clock_faults(world).crashes(3).torn(2).power_losses(2))
         .in_the_end(FREE, |system| {
             system.nodes().all(|node| match node.state() {
                 LeaseLock::Server(server) => holds!(

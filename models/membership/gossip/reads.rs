@@ -44,7 +44,7 @@ fn all_faults(push_pull: &Scenario<Gossip>) -> Scenario<Gossip> {
         .variant("all-faults")
         .about("Under every kind of fault, replicas agree, and reads reflect the local writes.")
         .small(|world| world.nodes(2).clients(1).calls(3).horizon(3).losses(0).duplicates(0))
-        .small(|world| world.crashes(2).torn(1).lost_saves(1).pause(1))
+        .small(|world| world.crashes(2).torn(1).power_losses(1).pause(1))
         .large(|world| world.nodes(3).clients(3).calls(5).horizon(60))
         .large(|world| world.pauses(2).pause(20).cancels(3))
         .large(|world| world.partition_kinds(PartitionKind::ALL).skew(2).jumps(1).jump(2).drift(1))

@@ -216,7 +216,7 @@ fn all_faults() -> Scenario<Dynamo> {
         .about("With all mechanisms together, no acknowledged put is lost, and replicas converge.")
         .with(|config| config.sloppy = true)
         .with(|config| config.anti_entropy = true)
-        .small(|world| world.calls(1).crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.calls(1).crashes(1).torn(1).power_losses(1))
         .large(|world| faulty(world).nodes(7).calls(4))
         .workload(|client| match (client.id, client.number) {
             (2, 0) if client.config.n < client.params.nodes as usize => {

@@ -37,7 +37,7 @@ fn crashes(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
         .variant("crashes")
         .about("Semi-synchronous replication, with crashes that lose unsynced writes.")
         .small(|world| world.nodes(3).clients(2).calls(1).cancels(0).joins(0))
-        .small(|world| world.crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.crashes(1).torn(1).power_losses(1))
 }
 
 fn two_clients(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
@@ -99,7 +99,7 @@ fn no_failover(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
         .assumes(progress::SUCCEEDS, &[NoCrash, NoCancel])
         .about("Without a failover or a crash, every call at the master succeeds.")
         .small(|world| world.nodes(3).clients(2).calls(1).cancels(0).joins(0))
-        .large(|world| world.crashes(0).torn(0).lost_saves(0).cancels(0))
+        .large(|world| world.crashes(0).torn(0).power_losses(0).cancels(0))
         .configure(|config, _| config.failovers = 0)
         .workload(|client| (NodeId(1), write_or_read(client)))
         .property(progress::calls_succeed(|_| true))
@@ -130,7 +130,7 @@ fn base() -> Scenario<MasterSlave> {
         .servers(1)
         .small(|world| world.nodes(4).clients(1).calls(2).cancels(1).joins(1))
         .large(|world| world.nodes(5).clients(4).calls(8).duplicates(4).partitions(3).crashes(2))
-        .large(|world| world.torn(1).lost_saves(1).pauses(5).cancels(2).joins(1))
+        .large(|world| world.torn(1).power_losses(1).pauses(5).cancels(2).joins(1))
         .large(|world| {
             use PartitionKind::{Isolate, OneWay, Split};
             world.partition_kinds([Split, Isolate, OneWay])

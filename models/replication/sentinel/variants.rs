@@ -153,7 +153,7 @@ fn all_faults(semi_sync: &Scenario<Replica>) -> Scenario<Replica> {
 fn late_promotion(survives: &Scenario<Replica>) -> Scenario<Replica> {
     with_quorum_invariants(survives.variant("late-promotion"))
         .about("Guided: a replica is promoted while it is a candidate, and stops campaigning.")
-        .params(Params::default().clients(1).crashes(1).torn(1).lost_saves(1))
+        .params(Params::default().clients(1).crashes(1).torn(1).power_losses(1))
         .rare(|timer| *timer == Timer::Silence)
         .rare_timers(2)
         .adapt(|scenario| {

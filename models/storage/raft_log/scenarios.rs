@@ -40,7 +40,7 @@ fn any_candidate() -> Vec<Scenario<Server>> {
     let ctrl = base()
         .about("A server keeps the term of a corrupted entry, and repairs it from other servers.")
         .large(|world| world.calls(8).losses(8).duplicates(2).partitions(2))
-        .large(|world| world.crashes(6).torn(2).lost_saves(2))
+        .large(|world| world.crashes(6).torn(2).power_losses(2))
         .workload(next_call)
         .covers([FOLLOWER_REPAIRS.name]);
     vec![
@@ -72,8 +72,8 @@ fn any_candidate() -> Vec<Scenario<Server>> {
 fn one_candidate(name: &str, faulty: NodeId) -> Scenario<Server> {
     base()
         .variant(name)
-        .small(|world| worlds::timed(world).torn(1).lost_saves(1))
-        .large(|world| world.calls(8).crashes(10).torn(8).lost_saves(8))
+        .small(|world| worlds::timed(world).torn(1).power_losses(1))
+        .large(|world| world.calls(8).crashes(10).torn(8).power_losses(8))
         .schedule(|schedule| schedule.faulty_nodes([faulty]))
         .workload(|client| (NodeId(0), client.unique()))
         .needs("no `losses` or `partitions`, because nothing is retransmitted", |_, it| {
@@ -123,7 +123,7 @@ fn interrupted_recovery() -> Scenario<Server> {
 fn two_corruptions() -> Vec<Scenario<Server>> {
     let twice = one_candidate("two-corruptions", NodeId(0))
         .about("The leader repairs two entries, or stops if its term and vote are corrupted twice.")
-        .small(|world| world.nodes(2).calls(3).crashes(2).torn(0).lost_saves(0))
+        .small(|world| world.nodes(2).calls(3).crashes(2).torn(0).power_losses(0))
         .large(|world| world.nodes(3).calls(10).crashes(30))
         .fifo()
         .fault_budget(CORRUPTIONS, 2)

@@ -247,9 +247,9 @@ fn faults() -> Vec<Scenario<Percolator>> {
         .about("A snapshot includes all earlier commits, whichever nodes crash.")
         .isolation(STRONG_SNAPSHOT_ISOLATION, micro_ops)
         .crashes(1)
-        .lost_saves(1)
+        .power_losses(1)
         .large(|world| world.losses(3).duplicates(5).partitions(2).pauses(1).cancels(1))
-        .large(|world| world.crashes(3).torn(1).lost_saves(3));
+        .large(|world| world.crashes(3).torn(1).power_losses(3));
     vec![
         mixed(all_faults.clone(), &[UPDATE]),
         all_faults

@@ -257,7 +257,7 @@ pub fn scenarios() -> Vec<AnyScenario> {
         .clients(1)
         .crashes(1)
         .torn(1)
-        .lost_saves(1)
+        .power_losses(1)
         .partitions(1)
         .losses(1)
         .in_flight(InFlight::Dropped)

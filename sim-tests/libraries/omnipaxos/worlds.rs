@@ -80,7 +80,7 @@ fn small(name: &'static str) -> World {
 
 /// A world for `check`: one of two nodes recovers from a power loss, which may interrupt a step.
 pub fn recovery() -> World {
-    small("omnipaxos/recovery").nodes(2).crashes(1).torn(1).lost_saves(1)
+    small("omnipaxos/recovery").nodes(2).crashes(1).torn(1).power_losses(1)
 }
 
 /// A world for `check`: the third node may miss the decision, and then catches up by a snapshot.
@@ -100,7 +100,7 @@ pub fn all_features() -> World {
         .losses(10)
         .crashes(4)
         .torn(2)
-        .lost_saves(4)
+        .power_losses(4)
         .pauses(1)
         .large(|world| world)
 }

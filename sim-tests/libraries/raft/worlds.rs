@@ -83,7 +83,7 @@ pub fn simulated() -> RaftScenario {
         .partitions(2)
         .crashes(4)
         .torn(2)
-        .lost_saves(4)
+        .power_losses(4)
         .pauses(1)
         .large(|world| world)
         .covers(COVERS)
@@ -114,7 +114,7 @@ pub fn bounded() -> RaftScenario {
 }
 
 pub fn bounded_with_faults() -> RaftScenario {
-    bounded().variant("faults").crashes(1).torn(1).lost_saves(1).partitions(1)
+    bounded().variant("faults").crashes(1).torn(1).power_losses(1).partitions(1)
 }
 
 pub fn bounded_with_features() -> RaftScenario {

@@ -311,8 +311,8 @@ impl<P: Protocol> Context<'_, P> {
 
     /// Replaces the contents of the node's disk.
     ///
-    /// If the scenario has no `lost_saves` budget, the write is durable at once. Otherwise it stays
-    /// in the page cache until [`sync`](Self::sync), and a crash may lose it.
+    /// If the scenario has no `power_losses` budget, the write is durable at once. Otherwise it
+    /// stays in the page cache until [`sync`](Self::sync), and a crash may lose it.
     #[doc(alias("persist", "write"))]
     pub fn save(&mut self, disk: P::Disk) {
         self.put(Effect::Save(disk));

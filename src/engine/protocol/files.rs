@@ -4,8 +4,8 @@
 //! its context. Its scenario calls `Scenario::files`. Each node
 //! has one directory, and a file is a sequence of records with checksums.
 //!
-//! A crash of the process keeps the page cache. A crash that the budget `lost_saves` pays for is a
-//! power loss: each operation that was not synced is kept or lost, and a write may be torn.
+//! A crash of the process keeps the page cache. A crash that the budget `power_losses` pays for is
+//! a power loss: each operation that was not synced is kept or lost, and a write may be torn.
 //! `docs/files.md` has an example, and `docs/semantics.md` has the rules.
 
 mod image;

@@ -209,7 +209,7 @@ pub enum Input<P: Protocol> {
 #[doc(alias = "output action")]
 pub enum Effect<P: Protocol> {
     /// Writes the node's disk. The write is durable after the next `Sync`, or at once if the
-    /// scenario has no `lost_saves` budget.
+    /// scenario has no `power_losses` budget.
     Save(P::Disk),
     /// Makes all earlier saves durable.
     Sync,

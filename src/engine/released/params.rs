@@ -161,6 +161,16 @@ impl From<&Settings> for Params {
 }
 
 macro_rules! setter {
+    ($(#[$doc:meta])* lost_saves: $($place:tt)*) => {
+        setter! { $(#[$doc])* power_losses: $($place)* }
+
+        /// The former name of [`power_losses`](Self::power_losses).
+        #[deprecated = "it is now called `power_losses`"]
+        #[must_use]
+        pub fn lost_saves(self, lost_saves: u32) -> Self {
+            self.power_losses(lost_saves)
+        }
+    };
     ($(#[$doc:meta])* $name:ident: number $($path:ident).+) => {
         $(#[$doc])*
         #[must_use]
@@ -275,7 +285,7 @@ impl Params {
 
     /// Sets one setting from the text `key=value`, as `--set` does.
     ///
-    /// The value is JSON or a bare word. `crashes=0` also sets `torn` and `lost_saves` to 0.
+    /// The value is JSON or a bare word. `crashes=0` also sets `torn` and `power_losses` to 0.
     ///
     /// # Errors
     /// If there is no such setting, or the value has the wrong type or is out of range.
@@ -294,7 +304,7 @@ impl Params {
     /// Returns the value of one setting as JSON, or `None` if there is no such setting.
     #[inline]
     pub fn get(&self, key: &str) -> Option<serde_json::Value> {
-        let row = SETTINGS.iter().find(|row| row.name == key && !row.group.is_optional())?;
+        let row = SETTINGS.iter().find(|row| row.is_among(&[key]) && !row.group.is_optional())?;
         Some(row.value(&self.into()))
     }
 

@@ -71,7 +71,7 @@ pub(crate) use quiescence::{
 #[doc(hidden)]
 pub use settings::{
     BUDGET_MAX, Budget, Budgets, Group, NamedBudgets, Requirement, SETTINGS, SettingRow,
-    USUAL_CALL_INTERVAL, setting_name,
+    USUAL_CALL_INTERVAL, setting_name, shown_name,
 };
 pub use settings::{BadParam, Clocks, Ignored, InFlight, Link, Links, Settings};
 #[doc(hidden)]

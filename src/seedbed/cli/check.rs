@@ -225,7 +225,7 @@ fn in_words(
     };
     let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
     let world = match (scenarios, &worlds[..]) {
-        ([scenario], [world]) => format!("{} ({world})", scenario.name),
+        ([scenario], [world]) => format!("{} ({})", scenario.name, world.stored_text()),
         _ => format!("{}{}", options.scenarios.join(" "), repeated(&options.set)),
     };
     let world = world + &focus::repeated(options.property.as_deref());

@@ -10,7 +10,7 @@ use crate::judge;
 use crate::judge::history::import::Format;
 use crate::judge::staleness::MEASURES;
 use crate::scenario::AnyScenario;
-use crate::world::SETTINGS;
+use crate::world::{SETTINGS, shown_name};
 
 /// The script for a program with this catalogue. The names are in the script, so the shell
 /// completes them without a call of the program.
@@ -64,7 +64,7 @@ fn models() -> Vec<&'static str> {
 
 /// What `--set` may begin with: `nodes=`, and so on.
 fn settings() -> Vec<String> {
-    SETTINGS.iter().map(|row| format!("{}=", row.name)).collect()
+    SETTINGS.iter().map(|row| format!("{}=", shown_name(row.name))).collect()
 }
 
 /// Clap wants names that last as long as the program, which ends after this script.

@@ -17,7 +17,7 @@ const WORLDS: [(&str, &[&str]); 6] = [
     ("abd/single-writer", &["clients=3", "calls=1"]),
     ("lease-lock/fenced", &["nodes=5", "clients=3", "calls=1"]),
     ("lease-lock/believed", &["nodes=5", "clients=3"]),
-    ("lease-lock/believed", &["nodes=6", "clients=4", "crashes=0", "torn=0", "lost_saves=0"]),
+    ("lease-lock/believed", &["nodes=6", "clients=4", "crashes=0", "torn=0", "power_losses=0"]),
     ("master-slave/four-slaves", &["clocks=asynchronous", "pauses=0"]),
     ("paxos/yardstick", &["clients=4"]),
 ];

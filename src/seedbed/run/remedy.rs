@@ -4,7 +4,7 @@
 use crate::check::Stop;
 use crate::process::Shortage;
 use crate::scenario::AnyScenario;
-use crate::world::{Budget, Settings};
+use crate::world::{Budget, Settings, shown_name};
 
 use super::check_report::Report;
 
@@ -20,7 +20,8 @@ pub(crate) struct Count {
 
 /// The calls, the budgets, the clients and the nodes, in the order in which they are lowered.
 fn counts(settings: &Settings) -> Vec<Count> {
-    let budgets = Budget::ALL.map(|budget| (budget.name(), settings.faults.get(budget)));
+    let budgets =
+        Budget::ALL.map(|budget| (shown_name(budget.name()), settings.faults.get(budget)));
     let sizes = [("clients", settings.clients), ("nodes", settings.nodes)];
     let all = std::iter::once(("calls", settings.calls)).chain(budgets).chain(sizes);
     all.map(|(name, value)| Count { name, value }).collect()

@@ -110,7 +110,7 @@ pub(super) fn missing_faults(instance: &Instance, marks: &BTreeSet<&'static str>
     if layers.files.is_some() && !marks.contains(POWER_LOSS.name) {
         let reason = match &instance.settings().faults {
             Budgets { lost_saves: 0, .. } => {
-                "so a missing fsync would not show: set `crashes` and `lost_saves`"
+                "so a missing fsync would not show: set `crashes` and `power_losses`"
             }
             Budgets { torn: 0, .. } => {
                 "because no crash found anything unsynced: set `torn` for one in the middle of \

@@ -42,7 +42,7 @@
 //! | a unit of time | 10 milliseconds |
 //! | `ctx.now()` | the time since this process started, or 0 if the scenario has no clocks |
 //! | `ctx.save` | a write to one of two alternating files, with a sequence number and a checksum |
-//! | `ctx.sync` | a sync of that file; without a budget for `lost_saves`, every save is synced |
+//! | `ctx.sync` | a sync of that file; without a budget for `power_losses`, every save is synced |
 //! | `boot` | reads the intact save with the highest sequence number, and syncs it |
 //!
 //! With connections, each connection is a TCP stream, and a message has at most 16 MiB. A stream

@@ -156,7 +156,7 @@ fn expect_violation(scenario: &mut dyn Draft, property: &'static str) {
 /// aliases, because the command line's help is made of its attributes.
 macro_rules! with_alias {
     (torn, $($setter:tt)*) => { #[doc(alias = "crash in the middle of a step")] $($setter)* };
-    (lost_saves, $($setter:tt)*) => { #[doc(alias = "lost write")] $($setter)* };
+    (power_losses, $($setter:tt)*) => { #[doc(alias = "lost write")] $($setter)* };
     (horizon, $($setter:tt)*) => { #[doc(alias = "time bound")] $($setter)* };
     (scale, $($setter:tt)*) => { #[doc(alias = "time resolution")] $($setter)* };
     (skew, $($setter:tt)*) => { #[doc(alias = "clock offset")] $($setter)* };
@@ -175,6 +175,15 @@ macro_rules! with_alias {
 }
 
 macro_rules! number_setter {
+    ($(#[$doc:meta])* lost_saves: $($place:tt)*) => {
+        number_setter! { $(#[$doc])* power_losses: $($place)* }
+
+        /// The former name of [`power_losses`](Self::power_losses).
+        #[deprecated = "it is now called `power_losses`"]
+        pub fn lost_saves(self, lost_saves: u32) -> Self {
+            self.power_losses(lost_saves)
+        }
+    };
     ($(#[$doc:meta])* $name:ident: number $($path:ident).+) => {
         with_alias! {
             $name,

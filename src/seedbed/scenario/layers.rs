@@ -60,14 +60,14 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Lets a boot ask [`Context::lost_power`](crate::protocol::Context::lost_power). Any crash
-    /// may then be a power loss, within the budget `lost_saves`, even if the node has nothing
+    /// may then be a power loss, within the budget `power_losses`, even if the node has nothing
     /// unsynced. The scenario need not have files.
     pub fn report_power_loss(mut self) -> Self {
         self.declare().reports_power_loss = true;
         self
     }
 
-    /// Gives each node a directory of [files]. The budget `lost_saves` says how many
+    /// Gives each node a directory of [files]. The budget `power_losses` says how many
     /// crashes are power losses.
     #[doc(alias("fsync", "filesystem"))]
     pub fn files(mut self) -> Self

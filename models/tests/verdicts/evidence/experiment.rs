@@ -89,9 +89,9 @@ pub fn without(fault: Fault, world: &Params) -> Params {
             Params { partition_kinds: Vec::new(), ..world.partitions(0) }
         }
         Fault::Pause => world.pauses(0),
-        Fault::Crash => world.crashes(0).torn(0).lost_saves(0),
+        Fault::Crash => world.crashes(0).torn(0).power_losses(0),
         Fault::Torn => world.torn(0),
-        Fault::LostSaves => world.lost_saves(0),
+        Fault::LostSaves => world.power_losses(0),
         Fault::Skew => Params { skew: 0, ..world },
         Fault::Drift => Params { drift: 0, ..world },
         Fault::Jump => world.jumps(0),

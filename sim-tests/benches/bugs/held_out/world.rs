@@ -28,7 +28,7 @@ pub fn generic<P: Checkable<Config = Config>>(name: &'static str) -> Scenario<P>
         .named(name)
         .crashes(1)
         .torn(1)
-        .lost_saves(1)
+        .power_losses(1)
         .partitions(1)
         .losses(1)
         .in_flight(InFlight::Dropped)

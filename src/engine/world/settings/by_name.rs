@@ -12,7 +12,7 @@ use crate::protocol::named_fault::is_valid_name;
 
 use super::Settings;
 use super::error::BadParam;
-use super::table::{Group, SETTINGS, SettingRow, setting_name};
+use super::table::{Group, SETTINGS, SettingRow, setting_name, shown_name};
 use super::values::{SettingValue, value_text};
 
 impl Settings {
@@ -20,7 +20,11 @@ impl Settings {
     /// setting that is not stated is null.
     pub fn get(&self, name: &str) -> Option<Value> {
         let own_budget = || self.budget(name).map(Value::from);
-        SettingRow::named(name).map(|row| row.value(self)).or_else(own_budget)
+        let by_shown_name = || Some(SETTINGS.iter().find(|row| row.is_among(&[name]))?.value(self));
+        SettingRow::named(name)
+            .map(|row| row.value(self))
+            .or_else(own_budget)
+            .or_else(by_shown_name)
     }
 
     /// Changes one setting by the text `name=value`. `AnyScenario::settings_with` also knows a
@@ -37,8 +41,13 @@ impl Settings {
     pub fn set_among(&mut self, assignment: &str, mut known: Vec<&str>) -> Result<(), BadParam> {
         let (_, value) =
             assignment.split_once('=').ok_or_else(|| BadParam::Form(assignment.to_owned()))?;
-        let name = setting_name(assignment);
+        let mut name = setting_name(assignment);
+        // A scenario's own fault may have the shown name of a setting, and then keeps it.
         if !known.contains(&name) {
+            name = known.iter().copied().find(|it| shown_name(it) == name).unwrap_or(name);
+        }
+        if !known.contains(&name) {
+            known.iter_mut().for_each(|it| *it = shown_name(it));
             known.compact_sort();
             return Err(BadParam::Unknown(name.to_owned(), hint(name, "parameters", known)));
         }
@@ -95,7 +104,16 @@ impl Settings {
     #[doc(hidden)]
     pub fn assignments(&self, is_wanted: fn(Option<Group>) -> bool) -> Vec<String> {
         let wanted = self.entries().into_iter().filter(|(_, group, _)| is_wanted(*group));
-        wanted.map(|(name, _, value)| format!("{name}={}", value_text(&value))).collect()
+        wanted
+            .map(|(name, _, value)| format!("{}={}", shown_name(name), value_text(&value)))
+            .collect()
+    }
+
+    /// The text of these settings with their stored names, by which a checkpoint knows its world.
+    #[doc(hidden)]
+    pub fn stored_text(&self) -> String {
+        let word = |(name, _, value)| format!("{name}={}", value_text(&value));
+        Vec::from_iter(self.entries().into_iter().map(word)).join(" ")
     }
 
     /// The optional settings that are stated, each as `name=value`.
@@ -106,7 +124,7 @@ impl Settings {
 }
 
 fn bad_value(name: &str, value: &str, reason: String) -> BadParam {
-    BadParam::Value { key: name.to_owned(), value: value.to_owned(), reason }
+    BadParam::Value { key: shown_name(name).to_owned(), value: value.to_owned(), reason }
 }
 
 impl fmt::Display for Settings {

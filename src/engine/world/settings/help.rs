@@ -3,7 +3,7 @@
 use seedbed_support::wrap::{Rules, wrapped};
 
 use super::requirement::Requirement;
-use super::table::{SETTINGS, SettingRow};
+use super::table::{SETTINGS, SettingRow, shown_name};
 
 impl SettingRow {
     /// The setting's requirements in words: `horizon` and `jump`.
@@ -22,7 +22,7 @@ fn groups() -> impl Iterator<Item = (&'static str, &'static [SettingRow])> {
 
 /// The settings as text, for a terminal with `columns` columns.
 pub fn settings_help(columns: usize) -> String {
-    let widest = SETTINGS.iter().map(|row| row.name.len()).max().unwrap_or(0);
+    let widest = SETTINGS.iter().map(|row| shown_name(row.name).len()).max().unwrap_or(0);
     let room = columns.saturating_sub(widest + 4);
     let mut text = String::new();
     for (title, rows) in groups() {
@@ -33,7 +33,7 @@ pub fn settings_help(columns: usize) -> String {
                 _ => format!("{} Requires {}.", row.help, row.requires()),
             };
             for (n, line) in wrapped(&help, room, room, Rules::PLAIN).iter().enumerate() {
-                let name = if n == 0 { row.name } else { "" };
+                let name = if n == 0 { shown_name(row.name) } else { "" };
                 text += &format!("  {name:widest$}  {line}\n");
             }
         }
@@ -43,8 +43,9 @@ pub fn settings_help(columns: usize) -> String {
 
 /// The settings as tables in Markdown.
 pub fn settings_markdown() -> String {
-    let line =
-        |row: &SettingRow| format!("| `{}` | {} | {} |\n", row.name, row.help, row.requires());
+    let line = |row: &SettingRow| {
+        format!("| `{}` | {} | {} |\n", shown_name(row.name), row.help, row.requires())
+    };
     let tables = groups().map(|(title, rows)| {
         let lines = String::from_iter(rows.iter().map(line));
         format!("## {title}\n\n| setting | description | requires |\n|---|---|---|\n{lines}")

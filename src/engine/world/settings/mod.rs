@@ -17,7 +17,7 @@ pub use error::BadParam;
 pub use named_budgets::NamedBudgets;
 pub use network::{Clocks, Ignored, InFlight, Links};
 pub use requirement::Requirement;
-pub use table::{Group, SETTINGS, SettingRow, setting_name};
+pub use table::{Group, SETTINGS, SettingRow, setting_name, shown_name};
 pub use targets::Link;
 
 use std::ops::RangeInclusive;

@@ -3,6 +3,7 @@
 use super::Settings;
 use super::budgets::{BUDGET_MAX, Budget};
 use super::network::{Clocks, Ignored, Links};
+use super::table::shown_name;
 
 /// The longest time that a setting may state, in time units.
 const UNITS_MAX: u32 = 1_000_000;
@@ -29,7 +30,7 @@ impl Settings {
         at_most("scale", self.scale, 1_000_000)?;
         at_most("bandwidth", self.bandwidth, 10_000)?;
         for budget in Budget::ALL {
-            at_most(budget.name(), self.faults.get(budget), BUDGET_MAX)?;
+            at_most(shown_name(budget.name()), self.faults.get(budget), BUDGET_MAX)?;
         }
         if self.faults.joins >= self.nodes {
             return Err("joins must be less than nodes, because some node has to start the system"

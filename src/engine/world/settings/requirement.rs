@@ -69,7 +69,7 @@ impl fmt::Display for Requirement {
             Requirement::FinalCalls => "a final workload (`Scenario::final_calls`)",
             Requirement::BoundedFinalPhase => "a final phase, `clocks` and `delay`",
             Requirement::Files => "files (`Scenario::files`)",
-            Requirement::PowerLosses => "files and `lost_saves`",
+            Requirement::PowerLosses => "files and `power_losses`",
             Requirement::Connections => "connections (`connections=true` or `Scenario::sockets`)",
             Requirement::Sockets => "sockets (`Scenario::sockets`)",
             Requirement::IdleEnds => "sockets, or connections and `clocks`",

@@ -77,7 +77,7 @@ macro_rules! for_each_setting {
             /// The maximum number of crashes that happen in the middle of a step, after only some
             /// of its effects.
             torn: number faults.torn, Nodes [Crashes];
-            /// The maximum number of crashes that lose unsynced saves, as a power loss does.
+            /// The maximum number of crashes that are power losses, which lose unsynced saves.
             lost_saves: number faults.lost_saves, Nodes [Crashes];
             /// The maximum number of pauses in a run.
             pauses: number faults.pauses, Nodes [];
@@ -282,7 +282,7 @@ enum Place {
 /// A row of the table.
 #[derive(Debug)]
 pub struct SettingRow {
-    /// `crashes` in `--set crashes=2`.
+    /// The name in files, such as `crashes`. `--set` also takes its [`shown_name`].
     pub name: &'static str,
     /// What the setting is, with its unit.
     pub help: &'static str,
@@ -300,6 +300,11 @@ impl SettingRow {
     pub fn named(text: &str) -> Option<&'static SettingRow> {
         let name = setting_name(text);
         SETTINGS.iter().find(|row| row.name == name)
+    }
+
+    /// Whether `names` has the setting's stored name, or its shown one.
+    pub(crate) fn is_among(&self, names: &[&str]) -> bool {
+        names.contains(&self.name) || names.contains(&shown_name(self.name))
     }
 
     /// The setting's value in `settings`, which is null if an optional setting is not stated.
@@ -347,4 +352,9 @@ pub fn setting_name(assignment: &str) -> &str {
         "cuts" => "partition_kinds",
         name => name,
     }
+}
+
+/// The name that help and messages have for the setting that files and the table call `name`.
+pub fn shown_name(name: &str) -> &str {
+    if name == "lost_saves" { "power_losses" } else { name }
 }

@@ -230,7 +230,7 @@ impl<'a> Wording<'a> {
         }
     }
 
-    /// Whether a crash that the budget `lost_saves` pays for does more than lose saves.
+    /// Whether a crash that the budget `power_losses` pays for does more than lose saves.
     fn shows_power_loss(&self) -> bool {
         let layers = self.machine.layers();
         let has_sockets = layers.connections.is_some_and(|it| it.is_explicit);

@@ -3,7 +3,7 @@
 use seedbed_support::spelling::hint;
 
 use crate::protocol::NodeId;
-use crate::world::settings::{Clocks, Requirement, SETTINGS, SettingRow, Settings};
+use crate::world::settings::{Clocks, Requirement, SETTINGS, SettingRow, Settings, shown_name};
 use crate::world::system::Instance;
 
 /// What a scenario may not declare in vain either, because somebody would believe that it happens.
@@ -30,7 +30,7 @@ impl SettingRow {
 }
 
 fn no_effect(name: &str, lacks: Requirement) -> String {
-    format!("{name} has no effect without {lacks}")
+    format!("{} has no effect without {lacks}", shown_name(name))
 }
 
 impl Instance {
@@ -91,7 +91,7 @@ impl Instance {
     /// Which of them has no effect, or contradicts another setting.
     #[doc(hidden)]
     pub fn check_given(&self, given: &[&str]) -> Result<(), String> {
-        for row in SETTINGS.iter().filter(|row| given.contains(&row.name)) {
+        for row in SETTINGS.iter().filter(|row| row.is_among(given)) {
             if let Some(lacks) = row.lacks(self) {
                 return Err(no_effect(row.name, lacks));
             } else if let Some(conflict) = conflict(self, row.name) {
@@ -109,7 +109,7 @@ impl Settings {
     /// # Errors
     /// Which of them has no effect in a simulation.
     pub fn check_simulated(&self, given: &[&str]) -> Result<(), String> {
-        let mut given = SETTINGS.iter().filter(|row| given.contains(&row.name));
+        let mut given = SETTINGS.iter().filter(|row| row.is_among(given));
         match given.find(|row| row.group.is_for_searches() && !row.is_off(self)) {
             Some(row) => Err(format!("{} has no effect in a simulation", row.name)),
             None => Ok(()),
@@ -122,12 +122,13 @@ impl Settings {
         let claims = |name: &str| CLAIMS.iter().any(|(claim, _)| *claim == name) || name == "skew";
         // Without clocks, the drift decides which violations can happen in time.
         let counts = |name: &str| claims(name) || name == "drift" && now.timed();
-        let declared = SETTINGS.iter().filter(|row| counts(row.name) && !given.contains(&row.name));
+        let declared = SETTINGS.iter().filter(|row| counts(row.name) && !row.is_among(given));
         let notes = declared.filter_map(|row| {
             let lacks = row.lacks(now).filter(|_| row.lacks(before).is_none())?;
             let value = row.value(self);
             row.copy(&Settings::default(), self);
-            Some(format!("left out: {}={value}, which has no effect without {lacks}", row.name))
+            let name = shown_name(row.name);
+            Some(format!("left out: {name}={value}, which has no effect without {lacks}"))
         });
         notes.collect()
     }
