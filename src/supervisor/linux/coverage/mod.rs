@@ -5,9 +5,10 @@
 
 mod code;
 mod jump_tables;
+mod optimisation;
 mod sharing;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -21,9 +22,10 @@ use super::mappings::FilePosition;
 use super::sites::{self, Location};
 use super::symbols::Symbols;
 use super::tracee::Tracee;
-use crate::preemption::{SyncPoint, crate_of, is_of_runtime};
+use crate::preemption::{SyncPoint, is_of_runtime};
 use crate::{Site, SiteKind};
 use code::{Code, Entry, Found};
+use optimisation::Optimisation;
 use sharing::{History, Pass, Sharing, Use};
 
 /// The most passes of one synchronising instruction that are observed in a round.
@@ -56,6 +58,8 @@ enum State {
     Private,
     /// The instruction is a point whose passes are not observed.
     Executed,
+    /// The instruction is a plain load or store, in code that has seemed unoptimised so far.
+    Unoptimised(Use),
     /// The instruction is a point, of which so many `passes` have been observed in this round.
     Observed {
         how: Use,
@@ -72,7 +76,7 @@ pub(crate) struct Coverage {
     pub(super) has_second_thread: bool,
     code: Code,
     candidates: BTreeMap<u64, Candidate>,
-    /// The candidates whose passes are observed.
+    /// The candidates whose passes are observed, or may be in a later round.
     observed: Vec<Location>,
     /// How often the `observed` candidates have come to need their breakpoints again.
     renewals: u32,
@@ -81,9 +85,7 @@ pub(crate) struct Coverage {
     plain_passes: u32,
     /// The number of synchronising passes since the last new point, new code or new process.
     stale_passes: u32,
-    /// The crates that call an atomic load or store which is not inlined. So their other loads and
-    /// stores are no atomic ones, and nor are those of the standard library's generic code.
-    unoptimised: BTreeSet<String>,
+    optimisation: Optimisation,
     /// The number of stops that coverage has caused.
     pub stops: u32,
     /// The number of stops after which coverage finds no further code.
@@ -132,18 +134,22 @@ impl Coverage {
         (self.has_begun, self.plain_passes) = (true, 0);
         self.renewals += 1;
         self.sharing.begin_round();
-        self.observed.retain(|it| self.candidates[&it.address].state != State::Executed);
-        for candidate in self.candidates.values_mut() {
-            if let State::Observed { passes, .. } = &mut candidate.state {
-                *passes = 0;
-            }
+        for Location { address, .. } in &self.observed {
+            let candidate = &self.candidates[address];
+            let how = match candidate.state {
+                State::Observed { how, .. } => how,
+                State::Unoptimised(how) if !self.is_unoptimised(candidate) => how,
+                _ => continue,
+            };
+            let state = State::Observed { how, passes: 0 };
+            self.candidates.entry(*address).and_modify(|candidate| candidate.state = state);
         }
     }
 
     fn is_observed(&self, state: State) -> bool {
         match state {
             State::Unexecuted => true,
-            State::Private | State::Executed => false,
+            State::Private | State::Executed | State::Unoptimised(_) => false,
             _ if self.stale_passes >= PATIENCE => false,
             State::Observed { how, passes } if how.is_synchronising => {
                 passes < SYNCHRONISING_PASSES_MAX
@@ -224,18 +230,23 @@ impl Coverage {
             self.symbols.entry(path.clone()).or_insert_with(|| Symbols::of(path));
             self.code.wanted.push(found.location);
             let address = found.location.address;
+            if found.kind == SiteKind::Atomic
+                && let Some(function) = self.function_at(&position)
+            {
+                self.optimisation.note_instruction(&function, address);
+            }
             self.candidates.entry(address).or_insert(Candidate { found, position, state });
         }
     }
 
-    fn is_unoptimised(&self, Candidate { position, .. }: &Candidate) -> bool {
+    fn function_at(&self, position: &FilePosition) -> Option<String> {
         let symbols = &self.symbols[&position.path];
-        !self.unoptimised.is_empty()
-            && symbols.function(symbols.address(position.offset)).is_some_and(|name| {
-                // The standard library's locks and condition variables come optimised in any build.
-                is_of_runtime("", Some(&name)) && !name.contains("std::sys::sync::")
-                    || crate_of(&name).is_some_and(|it| self.unoptimised.contains(it))
-            })
+        symbols.function(symbols.address(position.offset))
+    }
+
+    fn is_unoptimised(&self, Candidate { found, position, .. }: &Candidate) -> bool {
+        self.function_at(position)
+            .is_some_and(|function| self.optimisation.rules_out(&function, found.location.address))
     }
 
     /// The state of `candidate`, which a thread with `registers` executes for the first time.
@@ -292,10 +303,11 @@ impl Coverage {
             let is_observed = matches!(state, State::Observed { .. });
             self.observed.extend(is_observed.then_some(candidate.found.location));
         }
-        if matches!(state, State::Observed { how, passes: 0 } if !how.is_synchronising)
+        if let State::Observed { how, passes: 0 } = state
+            && !how.is_synchronising
             && self.is_unoptimised(candidate)
         {
-            state = State::Executed;
+            state = State::Unoptimised(how);
         } else if let State::Observed { passes, .. } = &mut state
             && candidate.found.kind == SiteKind::AfterSystemCall
             && address != target.handover.next
@@ -310,9 +322,10 @@ impl Coverage {
                 variable.or(instruction.operand_address(registers)).filter(|_| has_operand);
             let callers =
                 how.is_synchronising.then(|| target.unwinder.callers(target.tracee, registers));
-            if matches!(kind, SiteKind::Load | SiteKind::Store) {
-                let caller = callers.as_ref().and_then(|it| crate_of(it.names.first()?));
-                self.unoptimised.extend(caller.map(str::to_owned));
+            if matches!(kind, SiteKind::Load | SiteKind::Store)
+                && let Some(callers) = callers.as_ref().filter(|it| !it.names.is_empty())
+            {
+                self.optimisation.note_call(&callers.names[0], callers.addresses[0]);
             }
             let follows_wake_up = !has_operand && !target.handover.has_waited;
             let pass = Pass {
