@@ -92,6 +92,36 @@ fn a_notification_without_the_lock_is_lost() {
     Cluster::blocking_single(|| notify(true)).simulate(0..500).assert_holds();
 }
 
+/// In this workspace tokio is optimised, but the instances of its generic functions in this test
+/// are not. The task must run before its parent goes on, and then stop before a load of tokio's.
+#[test]
+#[ignore = "slow"]
+fn a_task_that_checks_before_it_subscribes_misses_its_notification() {
+    static FLAG: AtomicBool = AtomicBool::new(false);
+    static CHANGED: tokio::sync::Notify = tokio::sync::Notify::const_new();
+    let cluster = Cluster::single(async || {
+        let task = tokio::spawn(async {
+            if !FLAG.load(SeqCst) {
+                CHANGED.notified().await;
+            }
+        });
+        FLAG.store(true, SeqCst);
+        CHANGED.notify_waiters();
+        task.await.unwrap();
+    });
+    cluster.simulate(0..3_000).assert_violated("steps end");
+}
+
+#[test]
+#[ignore = "slow"]
+fn many_yields_are_no_hang_but_endless_ones_are() {
+    let cluster = |rounds: u64| {
+        Cluster::blocking_single(move || (0..rounds).for_each(|_| thread::yield_now()))
+    };
+    cluster(50_000).simulate(0..1).assert_holds();
+    cluster(u64::MAX).simulate(0..1).assert_violated("steps end");
+}
+
 fn reply_within_30_ms() {
     let (sender, receiver) = mpsc::channel();
     thread::spawn(move || sender.send(()));
@@ -124,6 +154,21 @@ fn a_busy_sender_notices_that_the_receiver_is_gone() {
         assert!(other.join().unwrap().ok() < last);
     });
     cluster.simulate(0..20).assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+#[should_panic = "a loop is slowed down"]
+fn a_failure_names_the_loop_that_has_got_time_slices() {
+    static COUNT: AtomicU32 = AtomicU32::new(1);
+    let cluster = Cluster::blocking_single(|| {
+        thread::spawn(|| while COUNT.fetch_add(1, SeqCst) > 0 {});
+        thread::sleep(Duration::from_millis(5));
+        let count = COUNT.swap(0, SeqCst);
+        thread::sleep(Duration::from_secs(1));
+        assert!(count > 10_000);
+    });
+    cluster.simulate(0..1).assert_holds();
 }
 
 #[test]

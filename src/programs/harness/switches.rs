@@ -3,6 +3,7 @@
 use seedbed_supervisor::{Site, Switch};
 
 use super::stacks::Stack;
+use super::text::excerpt;
 use super::time;
 
 fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
@@ -34,6 +35,14 @@ pub fn line(switch: &Switch, stack: Option<&Stack>) -> String {
         Switch::Spins { thread } => format!("thread {thread} spins until memory changes"),
         _ => "the threads switch".to_owned(),
     }
+}
+
+/// The note on the busy loop at `site`, whose time slices may explain an expired timeout.
+pub fn busy_loop(site: &Site) -> String {
+    format!(
+        "a loop is slowed down so that other threads run: {}",
+        excerpt(&place(Some(site), None), 300)
+    )
 }
 
 /// One line for each of `switches`.

@@ -271,6 +271,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     let selected = (0..cluster.nodes.len()).filter(|node| is_selected(*node));
     lines.extend(selected.filter_map(|node| threads(cluster, run, node, full)));
     let mut lines = in_order(lines);
+    lines.extend(trace.plan.busy_loops.iter().map(|it| format!("  {}", switches::busy_loop(it))));
     lines.extend(run.stacks.advice().map(|advice| format!("  {advice}")));
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");

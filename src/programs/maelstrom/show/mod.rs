@@ -17,6 +17,7 @@ use crate::harness::campaign::Campaign;
 use crate::harness::judges::Judges;
 use crate::harness::settings::name_of;
 use crate::harness::show::{Selection, Show};
+use crate::harness::switches::busy_loop;
 use crate::harness::verdict::Verdict;
 
 /// The most steps of a run that gets a page without `--html`.
@@ -46,7 +47,9 @@ impl Show for Test {
     }
 
     fn listing(&self, trace: &Trace, selection: &Selection<Address>) -> Vec<String> {
-        listing::steps(&trace.run, trace.verdict.violation(), selection)
+        let mut lines = listing::steps(&trace.run, trace.verdict.violation(), selection);
+        lines.extend(trace.plan.busy_loops.iter().map(|it| format!("      {}", busy_loop(it))));
+        lines
     }
 
     /// The lines that introduce the listing of `shown`. A vacuous or incomplete run is always

@@ -37,6 +37,11 @@ const OVERSLEEP_ONE_IN: u32 = 12;
 const OVERSLEEP: Time = MILLISECOND.times(10);
 /// The number of polls that a busily polling thread may make between two pauses.
 const BURST_MAX: u64 = 4;
+/// Since [`Rules::V5`], that number doubles with each `BURST_DOUBLING` without input or output,
+/// until the thread has made `BOUNDED_POLLS_MAX` polls. So a loop that merely yields in each of many
+/// rounds ends within seconds, and is not taken for a hang.
+const BURST_DOUBLING: Time = MILLISECOND.times(1_000);
+const BOUNDED_POLLS_MAX: u64 = 100_000;
 const PAUSE_MIN: Time = MILLISECOND;
 const PAUSE_MAX: Time = MILLISECOND.times(50);
 /// The number of iterations of a busy loop in one time slice.
@@ -187,11 +192,19 @@ impl Scheduler {
         now + (now - self.last_activity).clamp(PAUSE_MIN, PAUSE_MAX)
     }
 
+    fn burst_max(&self, polling: &Polling, now: Time) -> u64 {
+        if self.rules < Rules::V5 || polling.empty_polls > BOUNDED_POLLS_MAX {
+            return BURST_MAX;
+        }
+        let has_passed = |count: &i64| self.last_activity + BURST_DOUBLING.times(*count) <= now;
+        BURST_MAX << (1..=8).take_while(has_passed).count()
+    }
+
     pub fn count_empty_poll(&mut self, Thread { polling, .. }: &mut Thread, now: Time) {
         self.slice.has_polled = true;
         polling.empty_polls += 1;
         polling.burst += 1;
-        if polling.empty_polls > EMPTY_POLLS_MAX && polling.burst >= BURST_MAX {
+        if polling.empty_polls > EMPTY_POLLS_MAX && polling.burst >= self.burst_max(polling, now) {
             polling.burst = 0;
             polling.paused_until = self.end_of_pause(now);
         }
