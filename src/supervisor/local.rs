@@ -216,6 +216,12 @@ impl LocalProcess {
     pub fn preempt(&mut self, preemption: Preemption) {
         self.0.preempt(preemption);
     }
+
+    /// Adds a pending preemption, whose passes count from the next new thread, process or `exec`,
+    /// as those of a coverage do. This needs [`Rules::V5`](crate::Rules::V5).
+    pub fn preempt_later(&mut self, preemption: Preemption) {
+        self.0.preempt_later(preemption);
+    }
 }
 
 /// The instructions that some processes of one program have executed.
@@ -245,7 +251,7 @@ impl Coverage {
 
     /// The number of stops so far.
     pub fn stops(&self) -> u32 {
-        self.0.stops
+        self.0.stops()
     }
 
     /// Begins a round, in which passes are counted anew. The first one ends the warm-up, during
@@ -264,8 +270,8 @@ impl Coverage {
         self.0.sync_points()
     }
 
-    /// The preemption points among the executed instructions, sorted by address. There are none if
-    /// one thread has done all the work.
+    /// The preemption points among the executed instructions, sorted by executable and address.
+    /// There are none if one thread has done all the work.
     pub fn sites(&self) -> Vec<Site> {
         self.0.sites()
     }

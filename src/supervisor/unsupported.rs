@@ -76,6 +76,8 @@ impl Supervisor {
 
     pub fn preempt(&mut self, _: Preemption) {}
 
+    pub fn preempt_later(&mut self, _: Preemption) {}
+
     pub fn step(&mut self, _now: u64, _: Option<&mut Coverage>) -> Output {
         match *self {}
     }
@@ -85,13 +87,16 @@ impl Supervisor {
 #[derive(Clone, Default)]
 pub(crate) struct Coverage {
     pub has_begun: bool,
-    pub stops: u32,
     pub stops_max: u32,
 }
 
 impl Coverage {
     pub fn is_exhausted(&self) -> bool {
         self.stops_max == 0
+    }
+
+    pub fn stops(&self) -> u32 {
+        0
     }
 
     pub fn begin_round(&mut self) {}

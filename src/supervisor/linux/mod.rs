@@ -209,6 +209,12 @@ impl Supervisor {
         }
     }
 
+    pub fn preempt_later(&mut self, preemption: Preemption) {
+        if let Ok(kernel) = &mut self.kernel {
+            kernel.add_unarmed_preemption(preemption);
+        }
+    }
+
     pub fn step(&mut self, now: u64, coverage: Option<&mut Coverage>) -> Output {
         let kernel = match &mut self.kernel {
             Ok(kernel) => kernel,

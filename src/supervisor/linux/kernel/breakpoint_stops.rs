@@ -8,7 +8,7 @@ use super::Kernel;
 use super::pending::Occasion;
 use super::thread::Id;
 use crate::Rules;
-use crate::linux::coverage::{Coverage, Target};
+use crate::linux::coverage::{Executable, Target};
 use crate::linux::displaced::Displaced;
 use crate::linux::spin::Repetitions;
 
@@ -108,22 +108,15 @@ impl Kernel {
         Ok(())
     }
 
-    pub(super) fn coverage_of(&mut self, id: Id) -> Option<(&mut Coverage, Target<'_>)> {
+    pub(super) fn coverage_of(&mut self, id: Id) -> Option<(&mut Executable, Target<'_>)> {
         let coverage = self.coverage.as_mut()?;
         let thread = self.threads.get(&id)?;
         let image = &mut self.processes.get_mut(&thread.process)?.image;
         let (breakpoints, unwinder, progress) =
             (&mut image.breakpoints, &mut image.unwinder, &mut image.coverage);
-        Some((
-            coverage,
-            Target {
-                tracee: thread.tracee,
-                handover: thread.handover,
-                breakpoints,
-                unwinder,
-                progress,
-            },
-        ))
+        let (tracee, handover) = (thread.tracee, thread.handover);
+        let mut target = Target { tracee, handover, breakpoints, unwinder, progress };
+        Some((coverage.of(&mut target), target))
     }
 
     /// Lets coverage follow the thread `id`, unless the program has never had another one.
@@ -133,9 +126,9 @@ impl Kernel {
             return Ok(());
         }
         let is_second = *self.first_covered.get_or_insert(id) != id;
+        self.coverage.iter_mut().for_each(|coverage| coverage.has_second_thread |= is_second);
         let number = self.thread(id)?.number_in_coverage;
         let (coverage, mut target) = self.coverage_of(id).ok_or(nix::Error::ESRCH)?;
-        coverage.has_second_thread |= is_second;
         let number = number.map_or_else(|| coverage.add_thread(&mut target), Ok)?;
         coverage.set_breakpoints(&mut target);
         self.thread(id)?.number_in_coverage = Some(number);

@@ -69,6 +69,8 @@ impl Kernel {
             && flags as i32 & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == 0;
         if !is_private_code {
             return Ok(Action::Pass);
+        } else if self.last_id != self.root {
+            self.pending.note_library();
         }
         let all = processor::patches(&call.tracee.descriptor_path(fd as i32));
         let is_mapped =

@@ -64,17 +64,37 @@ pub(super) struct PendingPreemptions {
     withdrawn: Vec<u64>,
     /// Whether the breakpoints are to be set again.
     has_new_code: bool,
+    /// Whether a library has been mapped since the last observed system call.
+    has_new_library: bool,
 }
 
 impl PendingPreemptions {
     pub fn new(rules: Rules) -> Self {
-        Self { rules, all: Vec::new(), withdrawn: Vec::new(), has_new_code: false }
+        Self {
+            rules,
+            all: Vec::new(),
+            withdrawn: Vec::new(),
+            has_new_code: false,
+            has_new_library: false,
+        }
     }
 
     /// Notes that code may lack its breakpoints: a `fork` has removed them, or the code was loaded
     /// after they were set. Before [`Rules::V5`], they stay lost.
     pub fn note_new_code(&mut self) {
         self.has_new_code = self.rules >= Rules::V5;
+    }
+
+    /// Notes that a library is about to be mapped. It gets its breakpoints at the next system call.
+    pub fn note_library(&mut self) {
+        self.has_new_library = !self.all.is_empty();
+    }
+
+    /// Notes that a thread makes an observed system call.
+    pub fn note_call(&mut self) {
+        if std::mem::take(&mut self.has_new_library) {
+            self.note_new_code();
+        }
     }
 
     pub fn has_new_code(&self) -> bool {

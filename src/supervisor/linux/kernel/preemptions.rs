@@ -28,6 +28,10 @@ impl Kernel {
         self.pending.add(preemption, addresses);
     }
 
+    pub fn add_unarmed_preemption(&mut self, preemption: Preemption) {
+        self.pending.add(preemption, Vec::new());
+    }
+
     /// Sets the breakpoints of preemptions and of busy loops again, if code may lack them.
     pub(super) fn renew_breakpoints(&mut self) {
         if self.pending.has_new_code() && !self.has_shared_code() {

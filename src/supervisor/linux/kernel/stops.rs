@@ -136,6 +136,7 @@ impl Kernel {
             // A guarded or watched call is unobserved, too.
             if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
                 self.clock.tick();
+                self.pending.note_call();
                 self.leave_loops(id)?;
             } else if self.busy_loops.count_unobserved_call() {
                 self.look_at_computation(id)?;
