@@ -15,7 +15,9 @@ use crate::linux::credentials;
 use crate::linux::seccomp::Trapped;
 
 /// The guarded options of `prctl`.
-const OPTIONS: [i32; 3] = [PR_GET_DUMPABLE, PR_SET_DUMPABLE, PR_SET_TSC];
+const OPTIONS: [i32; 4] = [PR_GET_DUMPABLE, PR_SET_CHILD_SUBREAPER, PR_SET_DUMPABLE, PR_SET_TSC];
+/// The guarded commands of `fcntl`, which return the real id of a lock's owner.
+const LOCK_QUERIES: [i32; 2] = [F_GETLK, F_OFD_GETLK];
 /// The flags of a guarded `mmap`.
 const LOW_MEMORY: i32 = MAP_32BIT | MAP_ANONYMOUS;
 
@@ -24,6 +26,7 @@ pub(super) fn trapped(is_moved: bool) -> Trapped {
     let options = OPTIONS.map(|option| argument_is(0, option).seccomp_rule());
     let mut all = Trapped::from([
         (SYS_prctl, options.into()),
+        (SYS_fcntl, LOCK_QUERIES.map(|command| argument_is(1, command).seccomp_rule()).into()),
         (SYS_chroot, Vec::new()),
         (SYS_rt_sigaction, vec![argument_is(0, SIGSEGV).seccomp_rule()]),
     ]);
@@ -48,6 +51,9 @@ impl Kernel {
     pub(super) fn guard(&mut self, call: &mut Syscall) -> Result<bool> {
         let answer = match call.number() {
             SYS_prctl if OPTIONS.contains(&(call.arguments()[0] as i32)) => self.guard_prctl(call),
+            SYS_fcntl if LOCK_QUERIES.contains(&(call.arguments()[1] as i32)) => {
+                self.query_lock(call).map(Some)
+            }
             number if user_ids::SETTERS.contains(&number) => self.set_ids(call).map(Some),
             number if user_ids::GETTERS.contains(&number) => self.get_ids(call),
             SYS_getrlimit | SYS_setrlimit => self.own_address_limit(call).map(Some),
@@ -71,11 +77,16 @@ impl Kernel {
     /// which only the tracer notices, and `rdtsc` keeps trapping.
     fn guard_prctl(&mut self, call: &Syscall) -> Result<Option<i64>> {
         let [option, value, ..] = call.arguments();
-        let seems_undumpable = &mut self.process(call.process)?.image.seems_undumpable;
+        let process = self.process(call.process)?;
+        let seems_undumpable = &mut process.image.seems_undumpable;
         Ok(match option as i32 {
             PR_SET_DUMPABLE if value <= 1 => {
                 *seems_undumpable = value == 0;
                 seems_undumpable.then_some(0)
+            }
+            PR_SET_CHILD_SUBREAPER => {
+                process.is_subreaper = value != 0;
+                None
             }
             PR_GET_DUMPABLE => seems_undumpable.then_some(0),
             PR_SET_TSC if value as i32 == PR_TSC_ENABLE => Some(0),

@@ -20,6 +20,7 @@ use super::descriptors::File;
 use super::thread::{Action, Event, Syscall, Wait};
 use crate::Rules;
 use crate::linux::clock::Deadline;
+use crate::linux::injection::with_thread;
 use crate::linux::tracee::checked;
 use crate::linux::tracer_error::{TracerResult, is_exhaustion};
 use crate::time::{MILLISECOND, Time};
@@ -80,6 +81,20 @@ impl Kernel {
             libc::F_SETOWN => self.file(call).map(|_| Action::Return(0)),
             _ => self.lock(call),
         }
+    }
+
+    /// Runs an `F_GETLK` or an `F_OFD_GETLK`, and gives the lock's owner its virtual id. An owner in
+    /// another program has the id 0, as one in another container has.
+    pub(super) fn query_lock(&mut self, call: &Syscall) -> Result<i64> {
+        let (lock, shared) = (call.arguments()[2], self.process(call.process)?.image.shared);
+        with_thread(call.tracee, shared, |it| it.call(libc::SYS_fcntl, &call.arguments()))?;
+        let owner = lock + std::mem::offset_of!(libc::flock, l_pid) as u64;
+        if i32::from(call.tracee.read_value::<i16>(lock)?) != libc::F_UNLCK
+            && let real @ 1.. = call.tracee.read_int(owner)?
+        {
+            call.tracee.write_int(owner, self.virtual_id(real))?;
+        }
+        Ok(0)
     }
 
     pub(super) fn retry_later(&self) -> Action {

@@ -47,6 +47,8 @@ pub(super) struct Process {
     pub started: Time,
     /// The signal that the process gets when its parent ends, or 0.
     death_signal: i32,
+    /// Whether the process adopts the orphans among its descendants.
+    pub is_subreaper: bool,
     /// The sender and the code of each signal that was last sent to the process, by the signal's
     /// number.
     pub signals: BTreeMap<i32, SignalInfo>,
@@ -77,8 +79,19 @@ pub(super) struct Image {
 impl Process {
     pub fn new(real: Pid, parent: Id, [group, session]: [Id; 2]) -> Self {
         let (descriptors, image) = (Descriptors::of(real), Image::default());
-        let (started, death_signal, signals) = Default::default();
-        Self { real, descriptors, image, parent, group, session, started, death_signal, signals }
+        let (started, death_signal, is_subreaper, signals) = Default::default();
+        Self {
+            real,
+            descriptors,
+            image,
+            parent,
+            group,
+            session,
+            started,
+            death_signal,
+            is_subreaper,
+            signals,
+        }
     }
 
     /// The state of this process for a copy of it, which has the id `real`.
@@ -270,6 +283,14 @@ impl Kernel {
         Ok(())
     }
 
+    /// The nearest subreaper among the process `id` and its ancestors, or else `INIT`.
+    fn reaper_from(&self, id: Id) -> Id {
+        let mut ancestors =
+            std::iter::successors(Some(id), |id| Some(self.processes.get(id)?.parent));
+        let is_subreaper = |id: &Id| self.processes.get(id).is_some_and(|it| it.is_subreaper);
+        ancestors.find(is_subreaper).unwrap_or(INIT)
+    }
+
     pub(super) fn note_death(&mut self, real: Pid, status: i32) -> Result<()> {
         self.threads.retain(|_, thread| thread.tracee.0 != real);
         let ended = self.processes.extract_if(.., |_, process| process.real == real).next();
@@ -278,11 +299,16 @@ impl Kernel {
         self.releases += 1;
         self.forget_threads(id);
         self.timers.retain(|(owner, _), _| *owner != id);
-        self.zombies.retain(|zombie| zombie.parent != id);
+        let reaper = self.reaper_from(parent);
+        let orphans = Vec::from_iter(self.zombies.extract_if(.., |zombie| zombie.parent == id));
+        for zombie in orphans.into_iter().filter(|_| reaper != INIT) {
+            self.zombies.push(Zombie { parent: reaper, ..zombie });
+            self.send_signal(reaper, None, zombie.signal())?;
+        }
         self.show_exit(id);
         let mut death_signals = Vec::new();
         for (orphan, process) in self.processes.iter_mut().filter(|(_, it)| it.parent == id) {
-            process.parent = INIT;
+            process.parent = reaper;
             death_signals.push((*orphan, process.death_signal));
         }
         if id == self.root {

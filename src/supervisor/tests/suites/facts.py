@@ -304,6 +304,49 @@ def a_semaphore_of_system_v_wakes_its_waiter() -> None:
     assert LIBC.semctl(semaphore, 0, remove) == 0
 
 
+@fact
+def a_subreaper_adopts_living_and_dead_orphans() -> None:
+    set_child_subreaper, own = 36, os.getpid()
+    assert LIBC.prctl(set_child_subreaper, 1, 0, 0, 0) == 0
+
+    def outlive_parent() -> None:
+        while os.getppid() not in (own, 1):
+            time.sleep(0.01)
+        os._exit(2)
+
+    def leave_orphans() -> None:
+        os.waitid(os.P_PID, spawn(lambda: os._exit(1)), os.WEXITED | os.WNOWAIT)
+        spawn(outlive_parent)
+
+    spawn(leave_orphans)
+    assert sorted(os.WEXITSTATUS(os.wait()[1]) for _ in range(3)) == [0, 1, 2]
+
+
+@fact
+def a_lock_names_its_owner() -> None:
+    def is_owned_by_parent() -> bool:
+        query = struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 0, 0)
+        owner: int = struct.unpack("hhqqi4x", fcntl.fcntl(file, fcntl.F_GETLK, query))[4]
+        return owner == os.getppid()
+
+    with open("lock", "wb") as file:
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        assert os.waitpid(spawn(lambda: os._exit(not is_owned_by_parent())), 0)[1] == 0
+
+
+@fact
+def a_duplicate_sends_after_a_refused_connect() -> None:
+    listener, client = socket.socket(), socket.socket()
+    listener.bind(("127.0.0.1", 0))
+    duplicate = client.dup()
+    assert client.connect_ex(listener.getsockname()) == errno.ECONNREFUSED
+    listener.listen()
+    client.connect(listener.getsockname())
+    client.close()
+    duplicate.sendall(b"x")
+    assert listener.accept()[0].recv(1) == b"x"
+
+
 if sys.argv[1] == "list":
     print(*FACTS, sep="\n")
 else:

@@ -1,13 +1,13 @@
 //! The calls that create, connect and end Internet sockets.
 
 use nix::errno::Errno;
-use nix::fcntl::OFlag;
 use nix::poll::PollFlags;
 use nix::{Result, libc};
 
 use super::addresses;
 use super::table::Handle;
 use crate::Rules;
+use crate::identity::Identity;
 use crate::linux::abi::SockaddrNl;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::open_descriptors;
@@ -136,22 +136,43 @@ impl Kernel {
         is_idle && self.sockets().is_spent(socket.id)
     }
 
-    /// Gives `socket` a new proxy under the same descriptor and in the same epoll sets, and makes
-    /// the thread repeat `call`.
+    /// Gives `socket` a new proxy under all its descriptors in the process of `call`, and makes the
+    /// thread repeat `call`.
     fn renew_proxy(&mut self, call: &Syscall, socket: &Handle) -> Result<Action> {
-        let old = call.arguments()[0] as u32;
-        let flags = ProcFile::read(call.tracee.0, &format!("fdinfo/{old}")).number("flags", 8);
-        let flags = OFlag::from_bits_retain(flags.unwrap_or(0) as i32);
-        let interests = interests_in(call.tracee, old, socket.file.status.st_ino);
-        let (new, file, far) = self
-            .create_pair(call, flags.bits(), Position::BeforeCall)
-            .of_tracer("reusing a socket")?;
-        let on_exec = (flags & OFlag::O_CLOEXEC).bits() as u64;
-        let execute = |number, arguments: &[u64]| {
-            checked(call.execute_another(number, arguments)?).of_tracer("reusing a socket")
+        let is_of_socket = |fd: &i32| {
+            let file = call.tracee.descriptor_path(*fd).metadata();
+            file.is_ok_and(|file| Identity::of(&file) == socket.file.identity())
         };
-        execute(libc::SYS_dup3, &[new as u64, old.into(), on_exec])?;
-        execute(libc::SYS_close, &[new as u64])?;
+        let all = Vec::from_iter(open_descriptors(call.tracee.0).into_iter().filter(is_of_socket));
+        let (new, file, far) = self
+            .create_pair(call, socket.file.flags()?.bits(), Position::BeforeCall)
+            .of_tracer("reusing a socket")?;
+        for old in &all {
+            self.replace_descriptor(call, socket, old.cast_unsigned(), new)?;
+        }
+        checked(call.execute_another(libc::SYS_close, &[new as u64])?)
+            .of_tracer("reusing a socket")?;
+        for fd in all.into_iter().chain([new]).map(i32::cast_unsigned) {
+            self.process(call.process)?.descriptors.forget(&(fd..=fd));
+        }
+        self.stack().revive(socket.id);
+        self.sockets().attach(&Handle { id: socket.id, file }, far)?;
+        Ok(Action::Repeat)
+    }
+
+    /// Makes the descriptor `old` of `socket` a copy of `new`, with its flags and in its epoll sets.
+    fn replace_descriptor(
+        &self,
+        call: &Syscall,
+        socket: &Handle,
+        old: u32,
+        new: i32,
+    ) -> Result<()> {
+        let flags = ProcFile::read(call.tracee.0, &format!("fdinfo/{old}")).number("flags", 8);
+        let on_exec = flags.unwrap_or(0) & libc::O_CLOEXEC as u64;
+        let interests = interests_in(call.tracee, old, socket.file.status.st_ino);
+        checked(call.execute_another(libc::SYS_dup3, &[new as u64, old.into(), on_exec])?)
+            .of_tracer("reusing a socket")?;
         for (epoll, event) in interests {
             let event = self.lend(call, 0, &event)?;
             let arguments = [epoll, libc::EPOLL_CTL_ADD as u64, old.into(), event];
@@ -160,12 +181,7 @@ impl Kernel {
                 .or_else(|errno| if errno == Errno::EEXIST { Ok(0) } else { Err(errno) })
                 .of_tracer("epoll_ctl")?;
         }
-        for fd in [old, new.cast_unsigned()] {
-            self.process(call.process)?.descriptors.forget(&(fd..=fd));
-        }
-        self.stack().revive(socket.id);
-        self.sockets().attach(&Handle { id: socket.id, file }, far)?;
-        Ok(Action::Repeat)
+        Ok(())
     }
 
     pub(in crate::linux::kernel) fn shut_down(

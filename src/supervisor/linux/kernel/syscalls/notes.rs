@@ -125,8 +125,8 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
              namespace, so are `/proc` and `/sys`."),
         (Note::Locks,
             "The supervisor waits for a lock, but reports no deadlock with `EDEADLK`. A lock's \
-             owner has its real id. `F_SETOWN` succeeds, but no `SIGIO` is sent. Linux runs all \
-             other commands of `fcntl`."),
+             owner has its virtual id. `F_SETOWN` succeeds, but no `SIGIO` is sent. Linux runs \
+             all other commands of `fcntl`."),
     ]),
     ("Refused", &[
         (Note::Unsupported,
