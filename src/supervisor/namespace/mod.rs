@@ -124,7 +124,9 @@ pub(crate) struct SocketName {
 pub(crate) struct PrivateFiles {
     /// The real directory that has all files of the machine.
     pub directory: PathBuf,
-    /// The entries of the host's `/tmp` that have been copied to the machine's. The host's entry is
+    /// The host's directories whose files the machine copies before it changes them, such as `/tmp`.
+    pub overlays: Vec<PathBuf>,
+    /// The entries of the `overlays` that have been copied to the machine. The host's entry is
     /// hidden from then on, even if the copy is removed.
     pub copied: RefCell<BTreeSet<PathBuf>>,
     /// The points of the mounts below `/tmp`, which hide both the host's files and the machine's.
@@ -188,7 +190,14 @@ impl Namespace {
     /// - The times and inode numbers of files, their order in a directory, and the free space are
     ///   the same in each run.
     /// - Relative paths lead into mounts too, and Unix sockets may have abstract names.
-    pub fn with_private_files(mut self, directory: &Path) -> io::Result<Self> {
+    pub fn with_private_files(self, directory: &Path) -> io::Result<Self> {
+        self.with_overlays(directory, &[])
+    }
+
+    /// Like [`with_private_files`](Self::with_private_files), but what the machine writes to these
+    /// `further` directories of the host is private too. Their paths have no symbolic links. One
+    /// that is in a mount or contains one is left out.
+    pub fn with_overlays(mut self, directory: &Path, further: &[PathBuf]) -> io::Result<Self> {
         let mut mounts = self.mounts.to_vec();
         for name in ["tmp", "proc", "sys"] {
             std::fs::create_dir_all(directory.join(name))?;
@@ -200,12 +209,29 @@ impl Namespace {
             )?;
             mounts.push(Mount::new(Path::new("/").join(name), directory.join(name)));
         }
+        let mut overlays = vec![PathBuf::from(TMP)];
+        for shown in BTreeSet::from_iter(further) {
+            if !mounts.iter().any(|it| shown.starts_with(&it.point) || it.point.starts_with(shown))
+            {
+                let own = directory.join(shown.strip_prefix("/").unwrap_or(shown));
+                std::fs::create_dir_all(&own)?;
+                mounts.push(Mount::new(shown, own));
+                overlays.push(shown.clone());
+            }
+        }
         let (copied, inodes, socket_names, closed_parents) = Default::default();
         let points = self.mounts.iter().map(|mount| mount.point.clone());
         let mounts_in_tmp = points.filter(|point| point.starts_with(TMP)).collect();
         let directory = directory.to_owned();
-        let private =
-            PrivateFiles { directory, copied, mounts_in_tmp, inodes, socket_names, closed_parents };
+        let private = PrivateFiles {
+            directory,
+            overlays,
+            copied,
+            mounts_in_tmp,
+            inodes,
+            socket_names,
+            closed_parents,
+        };
         self.private = Some(Rc::new(private));
         self.mounts = mounts.into();
         self.take_inventory();

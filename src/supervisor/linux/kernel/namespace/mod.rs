@@ -1,8 +1,9 @@
 //! What a [`Namespace`] makes of system calls. This file translates their paths by the mounts.
 //!
-//! With private files, `resolution` finds the real file for a path. `tmp` lays the machine's `/tmp`
-//! over the host's, and `generated` has `/proc` and `/sys`, whose texts are in `machine_files` and
-//! `process_texts`. `metadata` and `directories` answer the calls that look at files.
+//! With private files, `resolution` finds the real file for a path. `overlays` lays the machine's
+//! `/tmp` over the host's, and `generated` has `/proc` and `/sys`, whose texts are in
+//! `machine_files` and `process_texts`. `metadata` and `directories` answer the calls that look at
+//! files.
 //! `lookups` records the paths on which a run depends.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
@@ -13,10 +14,10 @@ mod links;
 mod lookups;
 mod machine_files;
 mod metadata;
+mod overlays;
 mod process_texts;
 mod report_file;
 mod resolution;
-mod tmp;
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;

@@ -22,7 +22,7 @@ use crate::linux::kernel::path_requests::{Access, own_link, real_path};
 use crate::linux::kernel::thread::Syscall;
 use crate::linux::tracee::Tracee;
 use crate::linux::tracer_error::TracerError;
-use crate::namespace::{Mount, PrivateFiles, TMP};
+use crate::namespace::{Mount, PrivateFiles};
 
 /// The descriptor of the directory where the path in the argument `index` of `call` starts.
 fn start_of(call: &Syscall, index: usize) -> i32 {
@@ -217,7 +217,7 @@ impl Kernel {
             return self.generate(call, "/proc/mounts".as_ref());
         }
         let is_directory = || shown.is_dir() && shown.canonicalize().is_ok_and(|it| it == shown);
-        let is_copied = holds && shown.starts_with(TMP) && is_directory();
+        let is_copied = holds && self.is_overlaid(shown) && is_directory();
         let access = if is_copied { Access::Change } else { access };
         let in_tmp = self.private_files().and_then(|private| private.locate(shown, access));
         Ok(in_tmp.or_else(|| self.namespace().resolve(shown)).unwrap_or(shown.to_owned()))

@@ -1,4 +1,5 @@
-//! A machine's own `/tmp`, which lies over the host's as in an overlay file system.
+//! A machine's own `/tmp` and further *overlays*, which lie over the host's directories as in an
+//! overlay file system.
 //!
 //! The machine reads a file of the host in place. Before it changes one, the file is copied to the
 //! machine's directory. A listing of `/tmp` itself has only the machine's own entries, since the
@@ -41,16 +42,20 @@ fn first_step(link: &Path) -> io::Result<PathBuf> {
 }
 
 impl PrivateFiles {
-    /// The path in the machine's directory for `shown`, a path in `/tmp`.
+    /// The path in the machine's directory for `shown`, a path in an overlay.
     fn own(&self, shown: &Path) -> PathBuf {
         joined(&self.directory, shown.strip_prefix("/").unwrap_or(shown))
+    }
+
+    fn is_overlaid(&self, shown: &Path) -> bool {
+        self.overlays.iter().any(|overlay| shown.starts_with(overlay))
     }
 
     fn is_mounted(&self, shown: &Path) -> bool {
         self.mounts_in_tmp.iter().any(|point| shown.starts_with(point))
     }
 
-    /// Whether the machine sees the host's entry at `shown`, a path in `/tmp`. It never sees a
+    /// Whether the machine sees the host's entry at `shown`, a path in an overlay. It never sees a
     /// socket, a named pipe or a device, by which it would reach other programs.
     fn shows_host_entry(&self, shown: &Path) -> bool {
         let copied = self.copied.borrow();
@@ -60,18 +65,18 @@ impl PrivateFiles {
         };
         let is_plain = |it: fs::Metadata| it.is_file() || it.is_dir() || it.is_symlink();
         shown.symlink_metadata().is_ok_and(is_plain)
-            && !shown.ancestors().take_while(|path| path.starts_with(TMP)).any(is_replaced)
+            && !shown.ancestors().take_while(|path| self.is_overlaid(path)).any(is_replaced)
     }
 
     /// The real path for the absolute path `shown`, which has no `..`; `None` unless it is in
-    /// `/tmp`, and in no mount there.
+    /// an overlay, and in no mount there.
     pub(super) fn locate(&self, shown: &Path, access: Access) -> Option<PathBuf> {
-        if !shown.starts_with(TMP) || self.is_mounted(shown) {
+        if !self.is_overlaid(shown) || self.is_mounted(shown) {
             return None;
         } else if access == Access::Read {
             return Some(if self.shows_host_entry(shown) { shown.into() } else { self.own(shown) });
         }
-        let inner = Vec::from_iter(shown.ancestors().take_while(|path| *path != Path::new(TMP)));
+        let inner = Vec::from_iter(shown.ancestors().take_while(|path| self.is_overlaid(path)));
         let mut copied = inner.into_iter().rev().try_for_each(|path| self.copy_up(path));
         if access == Access::Remove {
             copied = copied.and(self.copy_up_contents(shown));
@@ -84,7 +89,7 @@ impl PrivateFiles {
     /// The names of the host's entries that the machine sees in the directory `shown`.
     pub(super) fn host_entries(&self, shown: &Path) -> Vec<OsString> {
         let is_shared =
-            shown.starts_with(TMP) && shown != Path::new(TMP) && !self.is_mounted(shown);
+            self.is_overlaid(shown) && shown != Path::new(TMP) && !self.is_mounted(shown);
         let list = || shown.read_dir().of_tracer_if("listing a directory", is_exhaustion);
         let entries = is_shared.then(list).into_iter().flatten().flatten().flatten();
         entries.filter(|it| self.shows_host_entry(&it.path())).map(|it| it.file_name()).collect()
@@ -103,9 +108,9 @@ impl PrivateFiles {
             // The links within a mount are not the host's, so only the first step is taken.
             let step = first_step(shown)?;
             let target =
-                if self.is_mounted(&target) && step.starts_with(TMP) { step } else { target };
+                if self.is_mounted(&target) && self.is_overlaid(&step) { step } else { target };
             symlink(
-                if target.starts_with(TMP) { self.own(&target) } else { target.clone() },
+                if self.is_overlaid(&target) { self.own(&target) } else { target.clone() },
                 &own,
             )?;
             self.locate(&target, Access::Remove);
@@ -143,6 +148,11 @@ impl PrivateFiles {
 }
 
 impl Kernel {
+    /// Whether the absolute path `shown` is in an overlay.
+    pub(super) fn is_overlaid(&self, shown: &Path) -> bool {
+        self.private_files().is_some_and(|private| private.is_overlaid(shown))
+    }
+
     /// Handles the calls that change the mode, the owner or an extended attribute of an open file.
     pub(in crate::linux::kernel) fn set_attribute(
         &mut self,
@@ -156,10 +166,10 @@ impl Kernel {
         Ok(Action::Pass)
     }
 
-    /// Fails if the first argument of `call` is a descriptor of a file in the host's `/tmp`.
+    /// Fails if the first argument of `call` is a descriptor of a host's file in an overlay.
     pub(super) fn protect_host_file(&self, call: &Syscall) -> nix::Result<()> {
         match own_link(call.tracee, format!("fd/{}", call.arguments()[0] as i32).as_ref()) {
-            Ok(real) if real.starts_with(TMP) && self.shown_path(&real) == real => {
+            Ok(real) if self.is_overlaid(&real) && self.shown_path(&real) == real => {
                 Err(Errno::EROFS)
             }
             _ => Ok(()),
