@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::core_files::CoreFiles;
 use crate::disk::Disk;
 use crate::namespace::Namespace;
 use crate::network::Interface;
@@ -28,6 +29,10 @@ pub struct Devices {
     pub outside: Option<OutsideFiles>,
     /// What decides at the program's points. It needs a `disk`, or else `outside`.
     pub observer: Option<Rc<dyn Observer>>,
+    /// The most system calls that the program may make, as [`Usage`](crate::local::Usage) counts.
+    pub calls_max: Option<u64>,
+    /// Where the moments at which the program fails get core files.
+    pub core_files: Option<CoreFiles>,
 }
 
 /// A boot of a machine, from which its monotonic clocks count.

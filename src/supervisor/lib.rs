@@ -65,6 +65,7 @@
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 mod busy_loops;
 mod cancellation;
+mod core_files;
 mod devices;
 #[doc(hidden)]
 pub mod disk;
@@ -89,6 +90,7 @@ pub mod stack;
 mod time;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
+mod usage;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use linux as platform;

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::busy_loops::BusyLoops;
 pub use crate::cancellation::cancel_steps_if;
+pub use crate::core_files::{CoreFile, CoreFiles, Moment};
 pub use crate::devices::{Boot, Devices};
 pub use crate::namespace::{
     Mount, Namespace, abandon_ipc_objects, backdate_directory, times_in_directory,
@@ -19,6 +20,7 @@ pub use crate::outside::OutsideFiles;
 use crate::platform::{self, Supervisor, WatchdogHandle};
 pub use crate::preemption::{Sample, SyncPoint, crate_of};
 use crate::stack::{Stack, WaitingThread};
+pub use crate::usage::Usage;
 use crate::{Launch, Output, Preemption, Site};
 
 /// Runs `work` on a new tracer thread, while the calling thread enforces the limits.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::point::Point;
 use crate::preemption::Switch;
+use crate::usage::Usage;
 
 /// The most bytes that a program may write in one step, to stdout and stderr together.
 const BYTES_MAX: usize = 32_000_000;
@@ -60,6 +61,9 @@ pub struct Output {
     /// For each preemption in `switches`, the output of this step that precedes it.
     #[doc(hidden)]
     pub lines_before_preemptions: Vec<LineCounts>,
+    /// What the program has used since its start, if it has a limit on system calls.
+    #[doc(hidden)]
+    pub usage: Usage,
 }
 
 /// The numbers of lines that a program has completed within a step.
@@ -120,6 +124,8 @@ pub enum Failure {
     Starvation(u64),
     /// A thread kept retrying the refused system call with this name, and made no progress.
     RetryLoop(&'static str),
+    /// The program made more than this number of system calls.
+    CallLimit(u64),
 }
 
 impl Failure {
@@ -148,6 +154,7 @@ impl Failure {
                 | Self::FrozenClock(_)
                 | Self::Starvation(_)
                 | Self::RetryLoop(_)
+                | Self::CallLimit(_)
         )
     }
 
@@ -189,6 +196,7 @@ impl fmt::Display for Failure {
             Self::RetryLoop(call) => {
                 write!(f, "keeps retrying the unsupported system call `{call}`")
             }
+            Self::CallLimit(calls) => write!(f, "makes more than {calls} system calls"),
             Self::Blocked => f.write_str(
                 "waits for something that is not simulated, such as a message queue of POSIX",
             ),

@@ -270,6 +270,7 @@ impl Simulation<'_> {
             has_jitter,
             outside: Some(self.outside.clone()),
             observer: self.aimer.start(node),
+            ..Devices::default()
         };
         let unusable = |error| Stop::of_start(&definition.name, &error);
         machine.assertions.iter_mut().try_for_each(assertions::Output::clear).map_err(unusable)?;

@@ -8,6 +8,7 @@ use super::Kernel;
 use super::pending::Occasion;
 use super::thread::Id;
 use crate::Rules;
+use crate::core_files::Moment;
 use crate::linux::coverage::{Executable, Target};
 use crate::linux::displaced::Displaced;
 use crate::linux::spin::Repetitions;
@@ -48,6 +49,10 @@ impl Kernel {
             return Ok(Some(AfterBreakpoint::Preempted));
         }
         let mut is_needed = self.pending.is_at(address) || self.busy_loops.is_at(address);
+        if self.process(process)?.image.panic_function == Some(address) {
+            self.note_moment(id, Moment::Panic);
+            is_needed = true;
+        }
         if let Some(number) = self.thread(id)?.number_in_coverage
             && let Some((coverage, mut target)) = self.coverage_of(id)
         {

@@ -60,6 +60,8 @@ impl Kernel {
     pub(super) fn complete_fast_calls(&mut self, id: Id, process: Id) {
         let Some(served) = self.shim.take() else { return };
         self.scheduler.count_served(self.threads.get_mut(&id), &served);
+        self.usage.calls += u64::from(served.calls);
+        self.usage.has_timer |= served.sleeps > 0;
         self.note_served_progress(id, &served);
         for entry in served.log {
             match entry {

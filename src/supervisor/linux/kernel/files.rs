@@ -199,6 +199,7 @@ impl Kernel {
 
     pub(super) fn read(&mut self, call: &mut Syscall) -> Result<Action> {
         let file = self.file(call)?;
+        self.usage.has_read_input |= file.identity() == self.streams.stdin_identity;
         let (is_empty, options) = match (call.number(), call.arguments()) {
             (libc::SYS_recvmsg, [_, _, options, ..]) => (false, options as i32),
             (libc::SYS_recvfrom, [_, _, _, options, ..]) => (false, options as i32),

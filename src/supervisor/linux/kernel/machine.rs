@@ -52,7 +52,7 @@ impl Kernel {
             _ if self.rules < Rules::V4 => return Ok(false),
             _ => {
                 let emulated =
-                    processor::emulate(tracee, &mut registers, || self.entropy.next_u64());
+                    processor::emulate(tracee, &mut registers, || self.entropy().next_u64());
                 return ptrace::setregs(tracee.0, registers).map(|()| emulated.is_some());
             }
         }

@@ -31,6 +31,7 @@ mod path_requests;
 mod pending;
 mod points;
 mod polls;
+mod post_mortem;
 mod preemptions;
 mod process_files;
 mod processes;
@@ -53,7 +54,7 @@ mod zygote;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Child;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -74,12 +75,13 @@ use super::stacks::Snapshot;
 use super::tracee::Tracee;
 use super::tracer_error::{TracerError, TracerResult};
 use super::watchdog::SharedState;
-use super::{core_file, credentials, loader, source_coverage, sys};
+use super::{credentials, loader, source_coverage, sys};
 use crate::busy_loops::BusyLoops;
 use crate::devices::Devices;
 use crate::network::Interface;
 use crate::point::Point;
 use crate::time::Time;
+use crate::usage::Usage;
 use crate::{Failure, Launch, Output, Rules, Switch};
 use busy_loops::LoopHeads;
 use denials::Denials;
@@ -178,6 +180,9 @@ pub(super) struct Kernel {
     refused_calls: BTreeSet<&'static str>,
     denials: Denials,
     retries: Retries,
+    usage: Usage,
+    /// The thread that runs, or has run last.
+    current: Id,
     /// The thread and the point at which the observer has ended the last step, or ends this one.
     stopped: Option<(Id, Point)>,
     /// Whether the program ends by a power loss, at which Linux cleans nothing up.
@@ -228,6 +233,7 @@ impl Drop for Kernel {
     /// Collects the source coverage. Releases the robust futexes of all threads, which a mapped
     /// file may keep for a later program.
     fn drop(&mut self) {
+        self.note_hang();
         self.processes.values().for_each(|process| source_coverage::collect(Tracee(process.real)));
         if self.has_lost_power {
             return;
@@ -328,6 +334,8 @@ impl Kernel {
             refused_calls: BTreeSet::new(),
             denials: Denials::default(),
             retries: Retries::default(),
+            usage: Usage::default(),
+            current: root,
             stopped: None,
             has_lost_power: false,
             snapshots: None,
@@ -353,15 +361,6 @@ impl Kernel {
     pub fn end_input(&mut self) {
         self.streams.is_input_complete = true;
         self.has_input = true;
-    }
-
-    /// Writes a core file of the program's first process, and returns the path of its executable.
-    pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
-        let own = self.threads.iter().filter(|(_, thread)| thread.process == self.root);
-        let threads = Vec::from_iter(own.map(|(id, thread)| (*id, thread.tracee)));
-        let written = core_file::write(path, &threads);
-        credentials::restore();
-        written
     }
 
     pub fn queue_signal(&mut self, signal: i32) {
@@ -411,6 +410,7 @@ impl Kernel {
             refused_calls: std::mem::take(&mut self.refused_calls),
             switches: std::mem::take(&mut self.switches),
             denials: self.denials.recent(),
+            usage: self.devices.calls_max.map(|_| self.usage).unwrap_or_default(),
             retried_call: self.retries.retried_call(),
             point: self.stopped.as_ref().map(|(_, point)| point.clone()),
             has_other_processes: self.processes.keys().any(|id| *id != self.root),
@@ -431,18 +431,27 @@ impl Kernel {
     }
 
     fn prepare_image(&mut self, process: Id, reserved: u64) -> nix::Result<()> {
-        let (tracee, random) = (Tracee(self.process(process)?.real), self.random_bytes(16));
+        let (tracee, mut random) = (Tracee(self.process(process)?.real), [0; 16]);
+        self.entropy.fill_bytes(&mut random);
         let (shared, shims) = loader::prepare_image(tracee, &self.shared, self.rules, &random)
             .of_tracer("mapping the virtual clock")?;
         self.process(process)?.set_image(Image { shared, shims, reserved, ..Image::default() });
         self.devices.namespace.iter().for_each(|namespace| namespace.note_executable(tracee));
         self.record_image(tracee);
+        self.watch_panics();
         Ok(())
+    }
+
+    /// The generator from which the running thread takes random bytes.
+    fn entropy(&mut self) -> &mut ChaCha8Rng {
+        let thread = Some(self.number_of(self.current));
+        self.usage.newest_random_thread = self.usage.newest_random_thread.max(thread);
+        &mut self.entropy
     }
 
     fn random_bytes(&mut self, length: usize) -> Vec<u8> {
         let mut bytes = vec![0; length];
-        self.entropy.fill_bytes(&mut bytes);
+        self.entropy().fill_bytes(&mut bytes);
         bytes
     }
 

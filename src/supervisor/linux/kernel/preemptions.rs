@@ -36,6 +36,7 @@ impl Kernel {
     pub(super) fn renew_breakpoints(&mut self) {
         if self.pending.has_new_code() && !self.has_shared_code() {
             self.set_breakpoints_in_loops();
+            self.watch_panics();
             let mut pending =
                 std::mem::replace(&mut self.pending, PendingPreemptions::new(self.rules));
             pending.renew(&mut |site| self.set_breakpoints_at(site));

@@ -19,6 +19,7 @@ use super::futex::ANY_BIT;
 use super::signals::SignalInfo;
 use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
+use crate::core_files::Moment;
 use crate::linux::abi::{Rusage, Sigaction, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
 use crate::linux::callers::Unwinder;
@@ -72,6 +73,8 @@ pub(super) struct Image {
     /// For each address after a `syscall` that the shim could serve, the number of stops there.
     pub stops: BTreeMap<u64, u32>,
     pub breakpoints: Breakpoints,
+    /// The address of the breakpoint at Rust's panics, if they get core files.
+    pub panic_function: Option<u64>,
     pub unwinder: Unwinder,
     pub coverage: coverage::Progress,
 }
@@ -187,6 +190,7 @@ impl Kernel {
         }
         let tracee = Tracee(Pid::from_raw(real as i32));
         self.last_id += 1;
+        self.usage.further_threads += 1;
         let id = self.last_id;
         let mut thread = Thread::new(tracee, call.process);
         thread.apparent_ids = self.thread(call.thread)?.apparent_ids;
@@ -227,6 +231,9 @@ impl Kernel {
     /// of the process may be the next to report to the tracer.
     pub(super) fn end_image(&mut self, call: &mut Syscall) -> Result<Action> {
         if call.number() == libc::SYS_exit_group {
+            if call.arguments()[0] as u8 != 0 {
+                self.note_moment(call.thread, Moment::Exit);
+            }
             self.release_robust_futexes(call.process, None);
         }
         source_coverage::collect(call.tracee);

@@ -6,12 +6,12 @@ use super::scheduler::reset_priority;
 use super::syscalls::Refusal;
 use super::thread::{Action, Event, Id, Priority, Syscall, Thread, Wait};
 use super::{Kernel, locks, syscalls};
-use crate::Switch;
 use crate::linux::coverage::Handover;
 use crate::linux::mappings::note_secret_memory;
 use crate::linux::tracer_error::TracerError;
 use crate::output::Denied;
 use crate::time::{MILLISECOND, Time};
+use crate::{Failure, Switch};
 
 /// The time that passes before threads that have exceeded the CPU limit go on, so that the sleeps
 /// of other threads end.
@@ -106,6 +106,7 @@ impl Kernel {
     /// Runs the thread `id` for one time slice.
     fn run_thread(&mut self, id: Id) -> Result<()> {
         self.end_computation();
+        self.current = id;
         let cpu = self.cpu;
         let thread = self.thread(id)?;
         thread.placement.move_to(thread.tracee.0, cpu);
@@ -148,6 +149,7 @@ impl Kernel {
         if is_observed {
             self.streams.feed();
             self.scheduler.count_call();
+            self.count_usage();
         }
         self.count_work(&call);
         let action = self.dispatch(&mut call);
@@ -193,6 +195,15 @@ impl Kernel {
         Ok(false)
     }
 
+    /// Counts an observed system call, and ends the program if that is one too many.
+    fn count_usage(&mut self) {
+        self.usage.calls += 1;
+        self.usage.has_timer |= !self.timers.is_empty();
+        if let Some(most) = self.devices.calls_max.filter(|most| self.usage.calls > *most) {
+            self.failure.get_or_insert(Failure::CallLimit(most));
+        }
+    }
+
     pub(super) fn sched_yield(&mut self, _: &mut Syscall) -> Result<Action> {
         Ok(Action::Polled(0))
     }
@@ -217,6 +228,7 @@ impl Kernel {
     fn begin_wait(&mut self, mut call: Syscall, wait: Wait) -> Result<()> {
         let thread = self.threads.get_mut(&call.thread).ok_or(nix::Error::ESRCH)?;
         self.scheduler.count_wait(thread, &wait, &self.clock);
+        self.usage.has_timer |= self.clock.due(wait.deadline).is_some();
         thread.may_have_signal |= wait.mask != 0;
         call.deadline = Some(wait.deadline);
         thread.waiting = Some((call, wait));

@@ -210,7 +210,10 @@ impl Kernel {
                 self.count_empty_poll(id)?;
                 Next::Switch
             }
-            signal => Next::Resume(self.deliver(tracee, process, signal)?),
+            signal => {
+                self.note_signal(id, signal);
+                Next::Resume(self.deliver(tracee, process, signal)?)
+            }
         })
     }
 

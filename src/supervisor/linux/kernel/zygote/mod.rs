@@ -30,6 +30,7 @@ use super::{Children, Kernel};
 use crate::devices::Devices;
 use crate::linux::inputs::{Inputs, Query, Record};
 use crate::linux::tracer_error::{TracerError, checked_start};
+use crate::usage::Usage;
 use crate::{Launch, Rules};
 use forks::SavedProcess;
 use machine_state::MachineState;
@@ -64,6 +65,7 @@ struct KernelState {
     refused_calls: Vec<&'static str>,
     denials: Denials,
     retries: Retries,
+    usage: Usage,
 }
 
 impl KernelState {
@@ -79,6 +81,7 @@ impl KernelState {
             refused_calls: kernel.refused_calls.iter().copied().collect(),
             denials: kernel.denials.clone(),
             retries: kernel.retries.clone(),
+            usage: kernel.usage,
         }
     }
 
@@ -93,6 +96,7 @@ impl KernelState {
         kernel.refused_calls.extend(self.refused_calls);
         kernel.denials = self.denials;
         kernel.retries = self.retries;
+        kernel.usage = self.usage;
     }
 }
 
