@@ -1,4 +1,4 @@
-//! Ranges of seeds and durations, as users write them.
+//! Ranges of seeds, durations and sizes, as users write them.
 
 use std::num::IntErrorKind;
 use std::ops::Range;
@@ -72,4 +72,27 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         return Err(format!("`{text}` must be more than zero, and at most a year"));
     }
     Ok(Duration::from_secs_f64(seconds))
+}
+
+/// Parses a number of threads.
+pub fn parse_threads(text: &str) -> Result<usize, String> {
+    match text.parse() {
+        Ok(threads @ 1..=1024) => Ok(threads),
+        _ => Err("the number must be from 1 to 1024".to_owned()),
+    }
+}
+
+/// Parses a size, and returns its bytes. A number alone counts megabytes.
+pub fn parse_size(text: &str) -> Result<u64, String> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let power = match unit.to_uppercase().trim_end_matches('B').trim_end_matches('I') {
+        "K" => Some(10),
+        "" if unit.is_empty() => Some(20),
+        "M" => Some(20),
+        "G" => Some(30),
+        _ => None,
+    };
+    let number = number.trim().parse::<f64>().ok().filter(|number| *number > 0.0);
+    let bytes = number.zip(power).map(|(number, power)| (number * f64::from(1 << power)) as u64);
+    bytes.ok_or_else(|| "a size is a number with K, M or G, such as 500M".to_owned())
 }

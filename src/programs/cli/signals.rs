@@ -19,14 +19,6 @@ const POLLING_INTERVAL: Duration = Duration::from_millis(20);
 /// the command, because that function exits without removing anything.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// Whether the command was started with SIGHUP ignored, as by `nohup`. Only Linux tells.
-#[cfg(unix)]
-fn ignores_hangups() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_none_or(|mask| mask & 1 != 0)
-}
-
 /// Starts to handle Ctrl-C, SIGTERM and SIGHUP. The other two act like the first Ctrl-C, and a
 /// second one changes nothing, because `timeout` sends two.
 pub fn watch() {
@@ -35,7 +27,7 @@ pub fn watch() {
     // If no handler can be registered, SIGTERM kills at once.
     let _ = signal_hook::flag::register(SIGTERM, is_terminated.clone());
     #[cfg(unix)]
-    if !ignores_hangups() {
+    if !seedbed_support::interrupt::ignores_hangups() {
         let _ = signal_hook::flag::register(signal_hook::consts::SIGHUP, is_terminated.clone());
     }
     thread::spawn(move || {

@@ -25,7 +25,7 @@
 //! | `front_end`, `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
 //! | `nemesis`, `long_faults`, `points`, `aim` | the faults that a seed draws |
-//! | `transactions`, `strategies`, `preemptions` | its calls and its preemptions |
+//! | `transactions`, `strategies`, `preemptions`, `stages` | its calls and its preemptions |
 //! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
@@ -35,7 +35,7 @@
 
 pub mod aim;
 pub mod campaign;
-pub(crate) mod colours;
+pub mod colours;
 mod delta;
 pub mod front_end;
 #[cfg(feature = "judge")]
@@ -66,6 +66,7 @@ pub mod share;
 pub mod show;
 pub mod shrink;
 pub mod stacks;
+pub mod stages;
 pub mod store;
 mod strategies;
 pub mod summary;

@@ -3,7 +3,7 @@
 use std::io;
 use std::ops::ControlFlow;
 
-use seedbed_supervisor::local::{Denied, LocalProcess};
+use seedbed_supervisor::local::{Coverage, Denied, LocalProcess};
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Output};
 use seedbed_support::interrupt::interrupted;
@@ -98,17 +98,30 @@ impl Ending {
 /// # Errors
 /// The error of `observe`, or an interrupt.
 pub fn run_to_exit(
+    machine: (&mut LocalProcess, &Interface),
+    patience: Patience,
+    observe: &mut dyn FnMut(&mut Output) -> Flow,
+) -> Result<Ending, String> {
+    run_with_coverage(machine, patience, None, observe)
+}
+
+/// Like [`run_to_exit`], but adds what the process executes to a `coverage`, if there is one.
+pub fn run_with_coverage(
     (process, interface): (&mut LocalProcess, &Interface),
     patience: Patience,
+    mut coverage: Option<&mut Coverage>,
     observe: &mut dyn FnMut(&mut Output) -> Flow,
 ) -> Result<Ending, String> {
     let (mut now, mut steps, mut log) = (0, 0, String::new());
     let mut colours = ColourFilter::default();
     while !interrupted() {
         interface.advance_to(now);
-        let mut output = process.step(now);
-        interface.take_sent();
+        let mut output = match &mut coverage {
+            Some(coverage) => process.step_with_coverage(now, coverage),
+            None => process.step(now),
+        };
         let goes_on = observe(&mut output)?.is_continue() && output.failure.is_none();
+        interface.take_sent();
         log.extend(output.stdout.iter().map(|line| without_colours(line) + "\n"));
         colours.append(&output.stderr, &mut log);
         if log.len() > 2 * LOG_MAX {

@@ -22,7 +22,7 @@ pub struct Outside {
     /// The files and directories that the run has created, written or removed.
     pub written: BTreeSet<PathBuf>,
     /// The files in which the run has read what an earlier run has left.
-    leftovers: BTreeSet<PathBuf>,
+    pub leftovers: BTreeSet<PathBuf>,
 }
 
 impl Outside {

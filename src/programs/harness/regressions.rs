@@ -18,11 +18,12 @@ use super::plan::PlannedFault;
 use super::schedules::{Replayer, Reschedule};
 use super::settings::Nemesis;
 use super::share::Share;
+use super::show::Show;
 use super::store::{Saved, write};
 use super::test::Trace;
 
 /// How a kind of test keeps its failures.
-pub trait Keep: Reschedule {
+pub trait Keep: Reschedule + Show {
     /// The subfolder of the regression traces in which those of this kind are kept.
     const SUBFOLDER: &str;
 
@@ -204,7 +205,7 @@ impl<T: Keep> Replayer<'_, T> {
         if let Some(misfit) = self.test.misfit(saved) {
             return Ok(Replayed::Misfit(misfit));
         }
-        let found = self.search(saved)?;
+        let found = self.search(&saved.trace, saved.share)?;
         if found.trace.has_failed() {
             return Ok(Replayed::Fails(Box::new(found.trace)));
         } else if !self.test.has_evidence(&found.trace) {

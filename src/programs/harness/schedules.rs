@@ -12,13 +12,12 @@ use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
+use super::aim::AimedFault;
 use super::plan::Plan;
-use super::preemptions::PreemptionPoints;
+use super::preemptions::{PlannedPreemption, PreemptionPoints};
 use super::random::Random;
 use super::share::{SCHEDULES_MAX, Share};
-use super::show::Show;
-use super::store::Saved;
-use super::test::Trace;
+use super::test::{Test, Trace};
 use super::verdict::{AVAILABILITY, Skip, Verdict};
 
 /// The number of schedules under which a failure is measured, or replayed if it never was measured.
@@ -27,14 +26,17 @@ const MEASURED: u32 = 32;
 const PER_SUBSTITUTE: u32 = 2;
 
 /// How a kind of test runs a plan under other schedules.
-pub trait Reschedule: Show {
+pub trait Reschedule: Test {
+    /// The preemptions of `plan`, and its aimed faults.
+    fn movable_parts(plan: &mut Self::Plan) -> (&mut [PlannedPreemption], &mut [AimedFault]);
+
     /// A copy of `plan` with this `seed`. A cut run goes on to its end, since its violation may now
     /// come later.
     fn reseeded(plan: &Self::Plan, seed: u64) -> Self::Plan;
 
     /// The preemption points of `node`, among which those of `plan` are looked for.
     fn points_for<'a>(
-        &self,
+        &'a self,
         programs: &'a Self::Programs,
         plan: &Self::Plan,
         node: usize,
@@ -73,7 +75,7 @@ impl<T: Reschedule> Replayer<'_, T> {
             if number > 0 { digest_of(&(own.seed(), "schedule", number)) } else { own.seed() };
         let mut plan = T::reseeded(own, seed);
         let random = &mut Random::new(seed, "relocation");
-        for planned in T::preemptions(&mut plan) {
+        for planned in T::movable_parts(&mut plan).0 {
             let preemption = &mut planned.preemption;
             if let Some(site) = &preemption.site
                 && let Some(points) = self.test.points_for(self.programs, own, planned.node)?
@@ -92,7 +94,7 @@ impl<T: Reschedule> Replayer<'_, T> {
             }
         }
         // After an edit, other calls may precede that of a crash point.
-        for fault in T::aims(&mut plan).faults.iter_mut().filter(|_| number % 4 == 3) {
+        for fault in T::movable_parts(&mut plan).1.iter_mut().filter(|_| number % 4 == 3) {
             fault.point.after = None;
             fault.skips = random.below(2 * u64::from(fault.skips) + 2) as u32;
         }
@@ -103,7 +105,7 @@ impl<T: Reschedule> Replayer<'_, T> {
     /// the programs have lost; `None` if they have lost none.
     fn schedules_for_lost_points(&self, plan: &T::Plan) -> Result<Option<u32>, String> {
         let mut most = None;
-        for planned in T::preemptions(&mut plan.clone()) {
+        for planned in T::movable_parts(&mut plan.clone()).0 {
             if let Some(site) = &planned.preemption.site
                 && let Some(points) = self.test.points_for(self.programs, plan, planned.node)?
                 && points.has_lost(site)
@@ -154,16 +156,16 @@ impl<T: Reschedule> Replayer<'_, T> {
         if interrupted() { Err("the test is interrupted".to_owned()) } else { Ok(share) }
     }
 
-    /// Runs the plan of `saved` under its own schedule and as many others as it needs, up to the
-    /// first that fails. The plan must fit the test.
-    pub fn search(&self, saved: &Saved<T>) -> Result<Search<T>, String> {
-        let for_lost = self.schedules_for_lost_points(&saved.trace.plan)?;
-        let schedules = saved.share.map_or(MEASURED, Share::needed).max(for_lost.unwrap_or(0));
-        let aimed = |trace: &Trace<T>| T::aims(&mut trace.plan.clone()).faults.len();
+    /// Runs the plan of `saved` under its own schedule and as many others as its `share` needs, up
+    /// to the first that fails. The plan must fit the test.
+    pub fn search(&self, saved: &Trace<T>, share: Option<Share>) -> Result<Search<T>, String> {
+        let for_lost = self.schedules_for_lost_points(&saved.plan)?;
+        let schedules = share.map_or(MEASURED, Share::needed).max(for_lost.unwrap_or(0));
+        let aimed = |trace: &Trace<T>| T::movable_parts(&mut trace.plan.clone()).1.len();
         let rank =
             |trace: &Trace<T>| (trace.has_failed(), self.test.has_evidence(trace), aimed(trace));
         let mut best: Option<Trace<T>> = None;
-        self.run(&saved.trace, 0..schedules + 1, &mut |trace| {
+        self.run(saved, 0..schedules + 1, &mut |trace| {
             let has_failed = trace.has_failed();
             if Some(rank(&trace)) > best.as_ref().map(rank) {
                 best = Some(trace);
@@ -174,7 +176,7 @@ impl<T: Reschedule> Replayer<'_, T> {
         if interrupted() && !trace.has_failed() {
             trace.verdict = Verdict::incomplete("interrupted");
         }
-        let has_lost_aim = aimed(&trace) < aimed(&saved.trace);
+        let has_lost_aim = aimed(&trace) < aimed(saved);
         Ok(Search { trace, schedules, has_lost_preemption: for_lost.is_some(), has_lost_aim })
     }
 }

@@ -5,7 +5,8 @@ use super::plan::Plan;
 use super::program::Program;
 use super::skip;
 use super::{Test, Trace};
-use crate::harness::preemptions::PreemptionPoints;
+use crate::harness::aim::AimedFault;
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::regressions::{Keep, Misfit};
 use crate::harness::schedules::Reschedule;
 use crate::harness::settings::{Nemesis, name_of};
@@ -13,6 +14,10 @@ use crate::harness::store::{Saved, Store};
 use crate::harness::verdict::Skip;
 
 impl Reschedule for Test {
+    fn movable_parts(plan: &mut Plan) -> (&mut [PlannedPreemption], &mut [AimedFault]) {
+        (&mut plan.preemptions, &mut plan.aims.faults)
+    }
+
     /// The plan of an earlier revision also gets the parts that the latest one has added.
     fn reseeded(plan: &Plan, seed: u64) -> Plan {
         let mut plan = Plan { seed, cut: None, is_strict: true, ..plan.clone() };

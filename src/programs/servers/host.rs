@@ -18,6 +18,7 @@ use super::program::Program;
 use super::revision::Revision;
 use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
 use crate::harness::scratch;
+use crate::harness::stages::STAGES;
 use crate::harness::summary::{Digests, digest_of_file};
 
 /// The path of `env`. Programs in the cluster's folder start through it, so that `argv[0]` is their
@@ -41,9 +42,6 @@ pub struct Prepared {
     /// The reason why each run is incomplete, if the supervisor has failed during a setup.
     pub supervisor_failure: Option<String>,
 }
-
-/// The most stages that the coverage of a cluster has.
-pub const STAGES: usize = 4;
 
 /// What the coverage runs up to one stage have found.
 pub struct Covered {

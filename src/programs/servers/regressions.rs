@@ -4,7 +4,8 @@ use super::cluster::Cluster;
 use super::host::Commands;
 use super::plan::Plan;
 use super::{Test, Trace};
-use crate::harness::preemptions::PreemptionPoints;
+use crate::harness::aim::AimedFault;
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::regressions::{Keep, Misfit};
 use crate::harness::schedules::Reschedule;
 use crate::harness::settings::Nemesis;
@@ -12,6 +13,10 @@ use crate::harness::store::Saved;
 use crate::harness::verdict::Verdict;
 
 impl Reschedule for Test {
+    fn movable_parts(plan: &mut Plan) -> (&mut [PlannedPreemption], &mut [AimedFault]) {
+        (&mut plan.preemptions, &mut plan.aims.faults)
+    }
+
     fn reseeded(plan: &Plan, seed: u64) -> Plan {
         Plan { seed, is_cut: false, ..plan.clone() }
     }

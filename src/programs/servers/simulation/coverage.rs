@@ -3,10 +3,9 @@
 //! These runs have no faults and no verdict. They are the same for all seeds of a test, so each
 //! seed can be repeated without the others. A cluster with a load needs one run, in which each few
 //! calls have another schedule. A run without a load has only one schedule. Such a cluster is
-//! covered in stages, so that only a test with many seeds pays for many schedules.
+//! covered in [`stages`].
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use seedbed_supervisor::local::Coverage;
 
@@ -15,8 +14,9 @@ use crate::harness::aim::Aims;
 use crate::harness::outside::Outside;
 use crate::harness::preemptions::{PreemptionPoints, ROUND_CALLS, begin_round};
 use crate::harness::settings::Settings;
+use crate::harness::stages::{self, ALL_STAGES, STAGE_STOPS, STOPS_MAX};
 use crate::harness::verdict::{Stop, WITHIN_LIMITS};
-use crate::servers::host::{Commands, Covered, STAGES};
+use crate::servers::host::{Commands, Covered};
 use crate::servers::plan::Plan;
 
 /// The most calls that the coverage run makes before it records instructions. What only these calls
@@ -26,35 +26,11 @@ const WARM_UP_CALLS: usize = 8;
 const CALLS_MAX: usize = 40;
 /// The most steps that the nodes take in a coverage run after its warm-up.
 const WORK_MAX: u64 = 2_000;
-/// The most stops of the coverage of one program.
-const STOPS_MAX: u32 = 400_000;
-/// The number of stops after which a stage makes no further run.
-const STAGE_STOPS: u32 = 60_000;
-
-/// One in `WAKE_UP_PERIOD` runs of the later stages has only one preemption, after a wake-up. Under
-/// further ones, the woken thread seldom gets ahead of the one that has woken it.
-const WAKE_UP_PERIOD: u64 = 3;
-
-/// A stage of the coverage of a cluster without a load.
-struct Stage {
-    /// The seeds whose runs are covered, with preemptions at the points of the stage before.
-    covered: Range<u64>,
-    /// The first seed that draws from this stage.
-    first_seed: u64,
-}
-
-static ALL_STAGES: [Stage; STAGES] = [
-    Stage { covered: 0..3, first_seed: 0 },
-    Stage { covered: 3..18, first_seed: 20 },
-    Stage { covered: 18..42, first_seed: 50 },
-    Stage { covered: 42..78, first_seed: 130 },
-];
 
 impl Test {
     /// The number of the stage from which `seed` draws its preemptions.
     pub(in crate::servers) fn stage_of(&self, seed: u64) -> usize {
-        let seed = if self.is_one_round() { seed } else { 0 };
-        ALL_STAGES.partition_point(|stage| stage.first_seed <= seed) - 1
+        if self.is_one_round() { stages::of_seed(seed) } else { 0 }
     }
 
     /// What the coverage runs up to this `stage` have found. The first call makes these runs.
@@ -102,10 +78,9 @@ impl Test {
     /// Gives the `plan` of a coverage run its preemptions, at the points of the `earlier` stage.
     fn preempt_for_coverage(&self, plan: &mut Plan, earlier: &Covered) {
         plan.add_preemptions(&self.cluster, &earlier.points);
-        if plan.seed.is_multiple_of(WAKE_UP_PERIOD)
-            && let Some(first) = plan.preemptions.first_mut()
+        if let Some(first) = plan.preemptions.first_mut()
             && let Some(points) = earlier.points.get(&self.cluster.nodes[first.node].group)
-            && let Some(preemption) = points.after_wake_up((plan.seed / WAKE_UP_PERIOD) as usize)
+            && let Some(preemption) = stages::only_preemption(points, plan.seed)
         {
             first.preemption = preemption;
             plan.preemptions.truncate(1);

@@ -6,25 +6,12 @@ pub use seedbed_support::parallel::cores;
 
 /// A number of threads.
 pub fn threads(text: &str) -> Result<usize, String> {
-    match text.parse() {
-        Ok(threads @ 1..=1024) => Ok(threads),
-        _ => Err("the number must be from 1 to 1024".to_owned()),
-    }
+    seedbed_support::parse::parse_threads(text)
 }
 
 /// Bytes. A number alone counts megabytes.
 pub fn size(text: &str) -> Result<u64, String> {
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let power = match unit.to_uppercase().trim_end_matches('B').trim_end_matches('I') {
-        "K" => Some(10),
-        "" if unit.is_empty() => Some(20),
-        "M" => Some(20),
-        "G" => Some(30),
-        _ => None,
-    };
-    let number = number.trim().parse::<f64>().ok().filter(|number| *number > 0.0);
-    let bytes = number.zip(power).map(|(number, power)| (number * f64::from(1 << power)) as u64);
-    bytes.ok_or_else(|| "a size is a number with K, M or G, such as 500M".to_owned())
+    seedbed_support::parse::parse_size(text)
 }
 
 /// A number of bytes, or a size with its unit.
