@@ -66,7 +66,9 @@ pub(crate) fn message(simulation: &Simulation, finding: Finding) -> String {
     let is_small = matches!(source, Source::Kept(_)) && trace.plan.calls.len() <= SMALL;
     let original = (is_violated && !is_replay && !is_small).then(|| trace.plan.clone());
     if original.is_some() {
-        warn(&format!("`{}` fails, and its run is being shrunk", simulation.origin.name));
+        // A timeout of CI may end the test before its report.
+        let (name, from, verdict) = (&simulation.origin.name, &trace.from, verdict.clause(""));
+        warn(&format!("`{name}` fails, and its run is being shrunk ({from}: {verdict})"));
         let budget = Budget { steps: SHRINKING_STEPS, jobs: jobs(), progress: &Progress::hidden() };
         notes.push(match shrink(&simulation.test, &simulation.commands, &mut trace, budget) {
             Ok(shrinking) => shrinking.to_string(),

@@ -273,7 +273,8 @@ impl Simulation {
         trace.from.clone_from(&saved.trace.from);
         let mut notes = Vec::new();
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
-            let Search { trace: found, schedules, .. } = self.replayer().search(&saved.trace, saved.share)?;
+            let Search { trace: found, schedules, .. } =
+                self.replayer().search(&saved.trace, saved.share)?;
             trace = found;
             if trace.has_failed() {
                 notes.push("the recorded schedule passes now, but this one does not".to_owned());
