@@ -20,7 +20,7 @@ impl TestScenarios<'_> {
     /// If the file is not a trace.
     pub fn assign_requested(&self) -> Option<PathBuf> {
         let Keep::File(path) = requested::keep() else { return None };
-        let source = Some(self.package.existing(&path)).filter(|it| !is_of_cluster(it))?;
+        let source = Some(self.package.existing(&path)).filter(|it| !is_of_program(it))?;
         let file = Trace::read(&source).unwrap_or_else(|wrong| {
             panic!("SEEDBED_KEEP must be 1, or the path of a trace file: {wrong}")
         });
@@ -97,10 +97,12 @@ pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
     same_file::is_same_file(one, other).unwrap_or(false)
 }
 
-/// Whether a file is the trace of a cluster, which a test of `seedbed-cluster` replays.
-pub(super) fn is_of_cluster(path: &Path) -> bool {
+/// Whether a file is the trace of supervised programs, which no scenario replays.
+pub(super) fn is_of_program(path: &Path) -> bool {
+    const KEYS: [&str; 3] =
+        ["cluster_trace_version", "program_trace_version", "test_trace_version"];
     // A pipe can be read only once.
     let text = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
     let json = serde_json::from_str::<serde_json::Value>(without_bom(&text.unwrap_or_default()));
-    json.is_ok_and(|json| json.get("cluster_trace_version").is_some())
+    json.is_ok_and(|json| KEYS.iter().any(|key| json.get(key).is_some()))
 }

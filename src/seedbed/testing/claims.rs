@@ -24,7 +24,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
 
-use super::assignment::{is_of_cluster, is_same_file};
+use super::assignment::{is_of_program, is_same_file};
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::{other_programs, requested, test_state};
@@ -92,7 +92,7 @@ impl<'a> TestScenarios<'a> {
     /// If the file is not a trace.
     pub fn requested_replay(&self) -> Option<(&'a AnyScenario, PathBuf, Trace)> {
         let path =
-            Some(self.package.existing(&requested::replay()?)).filter(|it| !is_of_cluster(it))?;
+            Some(self.package.existing(&requested::replay()?)).filter(|it| !is_of_program(it))?;
         let file = Trace::read(&path).unwrap_or_else(|wrong| panic!("SEEDBED_REPLAY: {wrong}"));
         let found = self.named(&file).or_else(|| match self.relation(&path, &file) {
             Relation::Own(owner) if owner.position == self.position => self.successor(&file),
@@ -171,7 +171,7 @@ impl<'a> TestScenarios<'a> {
     fn unreadable(&self, path: &Path, error: &BadTrace) -> Claim<'a> {
         let text = std::fs::read_to_string(path).unwrap_or_default();
         let json = serde_json::from_str::<serde_json::Value>(without_bom(&text));
-        if is_of_cluster(path) {
+        if is_of_program(path) {
             return Claim::Foreign;
         }
         let is_other_kind = json.is_ok_and(|json| json.get("scenario").is_none());
