@@ -246,6 +246,11 @@ impl Coverage {
         Coverage(coverage)
     }
 
+    /// Leaves out the program's first thread, which may only run a test harness.
+    pub fn skip_first_thread(&mut self) {
+        self.0.skips_first_thread = true;
+    }
+
     /// Whether the coverage has used up its stops, so that it may lack code.
     pub fn is_exhausted(&self) -> bool {
         self.0.is_exhausted()

@@ -87,6 +87,7 @@ impl Supervisor {
 #[derive(Clone, Default)]
 pub(crate) struct Coverage {
     pub has_begun: bool,
+    pub skips_first_thread: bool,
     pub stops_max: u32,
 }
 

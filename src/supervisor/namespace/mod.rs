@@ -124,7 +124,8 @@ pub(crate) struct SocketName {
 pub(crate) struct PrivateFiles {
     /// The real directory that has all files of the machine.
     pub directory: PathBuf,
-    /// The host's directories whose files the machine copies before it changes them, such as `/tmp`.
+    /// The host's directories whose files the machine copies before it changes them, such as
+    /// `/tmp`.
     pub overlays: Vec<PathBuf>,
     /// The entries of the `overlays` that have been copied to the machine. The host's entry is
     /// hidden from then on, even if the copy is removed.

@@ -27,6 +27,8 @@ use sharing::History;
 pub(crate) struct Coverage {
     /// Whether the warm-up is over, during which nothing is recorded.
     pub has_begun: bool,
+    /// Whether the program's first thread is not followed.
+    pub skips_first_thread: bool,
     /// Whether a second thread of a program has run since the warm-up. No race is possible before.
     pub(super) has_second_thread: bool,
     /// The number of stops after which coverage finds no further code of an executable.

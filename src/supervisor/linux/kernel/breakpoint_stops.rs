@@ -9,7 +9,7 @@ use super::pending::Occasion;
 use super::thread::Id;
 use crate::Rules;
 use crate::core_files::Moment;
-use crate::linux::coverage::{Executable, Target};
+use crate::linux::coverage::{Coverage, Executable, Target};
 use crate::linux::displaced::Displaced;
 use crate::linux::spin::Repetitions;
 
@@ -126,8 +126,11 @@ impl Kernel {
 
     /// Lets coverage follow the thread `id`, unless the program has never had another one.
     fn prepare_coverage(&mut self, id: Id) -> Result<()> {
-        let has_begun = self.coverage.as_ref().is_some_and(|coverage| coverage.has_begun);
-        if !has_begun || self.last_id == self.root || self.has_shared_code() {
+        let follows = |it: &Coverage| it.has_begun && !(it.skips_first_thread && id == self.root);
+        if !self.coverage.as_ref().is_some_and(follows)
+            || self.last_id == self.root
+            || self.has_shared_code()
+        {
             return Ok(());
         }
         let is_second = *self.first_covered.get_or_insert(id) != id;

@@ -83,8 +83,8 @@ impl Kernel {
         }
     }
 
-    /// Runs an `F_GETLK` or an `F_OFD_GETLK`, and gives the lock's owner its virtual id. An owner in
-    /// another program has the id 0, as one in another container has.
+    /// Runs an `F_GETLK` or an `F_OFD_GETLK`, and gives the lock's owner its virtual id. An owner
+    /// in another program has the id 0, as one in another container has.
     pub(super) fn query_lock(&mut self, call: &Syscall) -> Result<i64> {
         let (lock, shared) = (call.arguments()[2], self.process(call.process)?.image.shared);
         with_thread(call.tracee, shared, |it| it.call(libc::SYS_fcntl, &call.arguments()))?;

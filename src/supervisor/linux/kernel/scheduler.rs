@@ -38,8 +38,8 @@ const OVERSLEEP: Time = MILLISECOND.times(10);
 /// The number of polls that a busily polling thread may make between two pauses.
 const BURST_MAX: u64 = 4;
 /// Since [`Rules::V5`], that number doubles with each `BURST_DOUBLING` without input or output,
-/// until the thread has made `BOUNDED_POLLS_MAX` polls. So a loop that merely yields in each of many
-/// rounds ends within seconds, and is not taken for a hang.
+/// until the thread has made `BOUNDED_POLLS_MAX` polls. So a loop that merely yields in each of
+/// many rounds ends within seconds, and is not taken for a hang.
 const BURST_DOUBLING: Time = MILLISECOND.times(1_000);
 const BOUNDED_POLLS_MAX: u64 = 100_000;
 const PAUSE_MIN: Time = MILLISECOND;

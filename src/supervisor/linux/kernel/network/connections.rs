@@ -160,7 +160,8 @@ impl Kernel {
         Ok(Action::Repeat)
     }
 
-    /// Makes the descriptor `old` of `socket` a copy of `new`, with its flags and in its epoll sets.
+    /// Makes the descriptor `old` of `socket` a copy of `new`, with its flags and in its epoll
+    /// sets.
     fn replace_descriptor(
         &self,
         call: &Syscall,

@@ -1,0 +1,223 @@
+//! From a test to its verdict: its kept traces, then its seeds, and then its native runs.
+
+mod replays;
+
+use std::time::{Duration, Instant};
+
+use seedbed_programs::harness::shrink::{Budget, shrink};
+use seedbed_support::interrupt::interrupted;
+use seedbed_support::plural::counted;
+use seedbed_support::progress::Progress;
+
+use crate::case::Case;
+use crate::difference::Cause;
+use crate::native::Timeout;
+use crate::options::Options;
+use crate::outcome::{Failure, Outcome, Status};
+use crate::seeds::{Pace, Tally};
+use crate::simulation::run::ENDS;
+use crate::simulation::{Simulation, Trace};
+use crate::traces::{self, Saved};
+
+/// The system calls that all runs of shrinking may make together.
+const SHRINKING_CALLS: u64 = 500_000;
+/// A native loop gets one part in `NATIVE_PART` of the time that the seeds have taken.
+const NATIVE_PART: u32 = 10;
+/// The longest time limit of a native run.
+const NATIVE_TIME_MAX: Duration = Duration::from_secs(30);
+/// The fewest seeds that must all fail before the simulation is blamed, if time allows.
+const DIFFERENCE_SEEDS: u64 = 20;
+/// The most files outside its folders that a note on a test names.
+const NAMED_FILES_MAX: usize = 5;
+
+struct Examination<'a> {
+    simulation: &'a Simulation,
+    options: &'a Options,
+    pace: Pace<'a>,
+    begin: Instant,
+    outcome: &'a mut Outcome,
+}
+
+/// Tests `case`, beginning with its `traces`.
+pub fn examine(case: &Case, traces: &[&Saved], options: &Options, pace: Pace<'_>) -> Outcome {
+    let (begin, mut outcome) = (Instant::now(), Outcome::new(case.id.clone()));
+    let result = Simulation::new(case, options.limits).and_then(|simulation| {
+        // Runs that share a file must take turns.
+        let jobs = if simulation.baseline.outside_writes.is_empty() { pace.jobs } else { 1 };
+        let (simulation, pace) = (&simulation, Pace { jobs, ..pace });
+        let mut examination =
+            Examination { simulation, options, pace, begin, outcome: &mut outcome };
+        let result = examination.run(traces);
+        examination.add_notes();
+        result
+    });
+    if let Err(reason) = result
+        && !interrupted()
+    {
+        outcome.notes.insert(0, reason);
+        outcome.status = outcome.status.max(Status::NotSimulated);
+    }
+    Outcome { time: begin.elapsed(), ..outcome }
+}
+
+impl Examination<'_> {
+    /// Sets the status of the outcome. The error says why the test, or its report, is incomplete.
+    fn run(&mut self, traces: &[&Saved]) -> Result<(), String> {
+        for saved in traces {
+            if self.reproduces(saved)? {
+                return Ok(());
+            }
+        }
+        if self.options.replay.is_some() {
+            self.outcome.status = Status::Passed;
+            return Ok(());
+        }
+        let simulation = self.simulation;
+        let budget = self.options.budget().map(|it| it.saturating_sub(simulation.baseline_time));
+        self.pace.deadline = budget.map(|budget| Instant::now() + budget);
+        let mut seeds = self.options.seeds();
+        // Seed 0 has run in any case, and its failure must not go unreported.
+        if seeds.start == 0 || simulation.needs_one_seed() || simulation.baseline.has_failed() {
+            self.outcome.tally.run(simulation, 0..1, self.pace);
+            seeds.start = seeds.start.max(1);
+        }
+        if simulation.baseline.property().is_some() {
+            self.check_natively(&simulation.baseline)?;
+            self.pace.deadline = budget.map(|budget| Instant::now() + budget);
+        }
+        if !simulation.needs_one_seed() && !self.outcome.native.always_fails() {
+            self.outcome.tally.run(simulation, seeds, self.pace);
+        }
+        match self.outcome.tally.first_failure.take() {
+            Some(failure) => self.judge_failure(failure),
+            None if interrupted() => Ok(()),
+            None => self.judge_without_failure(),
+        }
+    }
+
+    /// The time limit for a native run, with a `margin` for a loaded machine.
+    fn timeout(&self, margin: Duration) -> Timeout {
+        let Simulation { baseline, baseline_time, .. } = self.simulation;
+        let time = margin + 2 * Duration::from_micros(baseline.run.end) + 10 * *baseline_time;
+        // A run that fails early does not tell how long the test takes.
+        let is_known = self.simulation.passing().is_some() || baseline.property() == Some(ENDS);
+        match is_known && time <= NATIVE_TIME_MAX {
+            true => Timeout { time, is_failure: true },
+            false => Timeout { time: NATIVE_TIME_MAX, is_failure: false },
+        }
+    }
+
+    /// Makes the native runs that the report of `failure` needs.
+    fn check_natively(&mut self, failure: &Trace) -> Result<(), String> {
+        if self.options.no_native {
+            return Ok(());
+        }
+        let margin = Duration::from_secs(if failure.property() == Some(ENDS) { 2 } else { 10 });
+        let timeout = self.timeout(margin);
+        self.outcome.native.check(&self.simulation.case, timeout)
+    }
+
+    fn judge_without_failure(&mut self) -> Result<(), String> {
+        let (case, budget) = (&self.simulation.case, self.begin.elapsed() / NATIVE_PART);
+        let mut timeout = self.timeout(Duration::from_secs(10));
+        let Outcome { native, tally, status, .. } = self.outcome;
+        if self.simulation.passing().is_none() {
+            timeout.time = budget;
+        }
+        // Sleeps take real time there.
+        if !self.options.no_native
+            && Duration::from_micros(self.simulation.baseline.run.end) < budget
+        {
+            native.search(case, timeout, budget)?;
+        }
+        if native.failures > 0 {
+            native.check(case, timeout)?;
+            *status = if native.always_fails() { Status::Broken } else { Status::FlakyNotRepeated };
+        } else if tally.gap.is_none() && !interrupted() {
+            *status = Status::Passed;
+        }
+        tally.gap.take().map_or(Ok(()), Err)
+    }
+
+    /// Whether any seed passes. If only a few have run, this tries some more.
+    fn has_passing_seed(&self) -> bool {
+        let (tally, mut further) = (&self.outcome.tally, Tally::default());
+        if tally.passes > 0 || self.simulation.passing().is_some() {
+            return true;
+        } else if tally.seeds() < DIFFERENCE_SEEDS && !self.simulation.needs_one_seed() {
+            further.run(self.simulation, 1..DIFFERENCE_SEEDS, self.pace);
+        }
+        further.passes > 0
+    }
+
+    fn judge_failure(&mut self, trace: Trace) -> Result<(), String> {
+        self.outcome.status = Status::Flaky;
+        let mut failure = Failure::new(trace);
+        let result = self.classify(&mut failure);
+        self.outcome.failure = Some(failure);
+        result
+    }
+
+    /// Shrinks and saves `failure`, and finds out what it says about the test. After an interrupt,
+    /// it is saved as it is.
+    fn classify(&mut self, failure: &mut Failure) -> Result<(), String> {
+        let (simulation, trace) = (self.simulation, &mut failure.trace);
+        let progress = &Progress::hidden();
+        shrink(
+            simulation,
+            &(),
+            trace,
+            Budget { steps: SHRINKING_CALLS, jobs: self.pace.jobs, progress },
+        )?;
+        let repeats = simulation.repeat(trace) != Ok(false);
+        self.check_natively(trace)?;
+        let native = &self.outcome.native;
+        self.outcome.status = match (native.passes, native.failures) {
+            _ if native.always_fails() => Status::Broken,
+            _ if !repeats => Status::FlakyNotRepeated,
+            _ if self.has_passing_seed() => Status::Flaky,
+            _ if interrupted() => Status::Interrupted,
+            (0, _) => Status::Broken,
+            (_, 0) => Status::Difference,
+            _ => Status::Flaky,
+        };
+        if !repeats {
+            return Err(
+                "its failure does not repeat: a file of your machine may have changed".to_owned()
+            );
+        }
+        failure.path = Some(traces::save(&simulation.case, trace, None)?);
+        match self.outcome.status {
+            Status::Difference => self.outcome.cause = Some(Cause::of(simulation, trace)),
+            Status::Flaky if self.options.keep => self.keep(failure)?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Notes what the user should know of a test with any verdict.
+    fn add_notes(&mut self) {
+        let (simulation, Outcome { tally, notes, status, .. }) =
+            (self.simulation, &mut *self.outcome);
+        let baseline = &simulation.baseline;
+        tally.outside_writes.extend(baseline.outside_writes.iter().cloned());
+        if let count @ 1.. = tally.outside_writes.len() {
+            let named = tally.outside_writes.iter().take(NAMED_FILES_MAX);
+            let named = Vec::from_iter(named.map(|path| path.to_string_lossy())).join(", ");
+            let files = counted(count, "file");
+            notes.push(format!(
+                "it has written {files} of your machine, which its runs share: {named}"
+            ));
+        }
+        if baseline.run.usage.has_read_input {
+            notes.push("it reads its standard input, which is empty".to_owned());
+        }
+        if *status == Status::Passed && tally.seeds() > 0 && simulation.has_threads(&baseline.run) {
+            if tally.preemptions == 0 {
+                notes.push("no thread has been preempted: it needs more seeds".to_owned());
+            } else if simulation.has_partial_coverage() {
+                notes.push("it is so long that only its beginning has preemptions".to_owned());
+            }
+        }
+    }
+}

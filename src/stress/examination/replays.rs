@@ -1,0 +1,85 @@
+//! Replays a kept or a given trace, keeps a failure, and writes its core files.
+
+use std::fs;
+
+use seedbed_programs::harness::regressions::{Doubt, Kept};
+use seedbed_programs::harness::schedules::{Replayer, Reschedule};
+use seedbed_programs::harness::test::Test;
+use seedbed_programs::harness::verdict::Verdict;
+use seedbed_support::output::unwritable;
+
+use super::Examination;
+use crate::outcome::{Failure, Status};
+use crate::simulation::{Simulation, Trace};
+use crate::traces::{self, Saved};
+
+impl Examination<'_> {
+    fn replayer(&self) -> Replayer<'_, Simulation> {
+        Replayer { test: self.simulation, programs: &(), jobs: self.pace.jobs }
+    }
+
+    /// The run of the plan of `saved` that fails, under its own schedule or another one.
+    fn search(&mut self, saved: &Saved) -> Result<Option<Trace>, String> {
+        // The plan as it is needs no coverage run.
+        let own = Trace::record(self.simulation, &(), &saved.trace.plan)?;
+        if own.property().is_some() {
+            return Ok(Some(Trace { from: saved.trace.from.clone(), ..own }));
+        }
+        let found = self.replayer().search(&saved.trace, saved.share)?;
+        let (path, schedules) = (saved.path.display(), found.schedules);
+        let note = match &found.trace.verdict {
+            Verdict::Violated(_) => return Ok(Some(found.trace)),
+            Verdict::Incomplete { reason } => return Err(format!("{path}: {reason}")),
+            _ if found.has_lost_preemption => Doubt::LostPreemption { schedules }.to_string(),
+            _ if !self.simulation.has_evidence(&found.trace) => {
+                "may miss its bug: no run gets to all its preemptions".to_owned()
+            }
+            _ if self.options.replay.is_none() => return Ok(None),
+            _ => format!("no longer fails, nor under {schedules} other schedules"),
+        };
+        self.outcome.notes.push(format!("{path} {note}"));
+        Ok(None)
+    }
+
+    /// Replays `saved`, and returns whether it fails. That is then the outcome.
+    pub(super) fn reproduces(&mut self, saved: &Saved) -> Result<bool, String> {
+        self.outcome.replays += 1;
+        let Some(trace) = self.search(saved)? else { return Ok(false) };
+        self.outcome.status = Status::Reproduced;
+        let is_given = self.options.replay.is_some();
+        let difference = self.simulation.difference(&saved.trace.run, &trace.run);
+        self.outcome.notes.extend(difference.into_iter().flatten().filter(|_| is_given));
+        let (path, is_regression) = (Some(saved.path.clone()), !is_given || saved.share.is_some());
+        let mut failure = Failure { path, is_regression, ..Failure::new(trace) };
+        let result = self.complete(&mut failure);
+        self.outcome.failure = Some(failure);
+        result.map(|()| true)
+    }
+
+    /// Gives a replayed `failure` its stacks, and the files that the options ask for.
+    fn complete(&self, failure: &mut Failure) -> Result<(), String> {
+        self.simulation.repeat(&mut failure.trace)?;
+        if self.options.keep && self.options.replay.is_some() {
+            self.keep(failure)?;
+        }
+        if self.options.debug {
+            let (case, mut machine) = (&self.simulation.case, self.simulation.machine());
+            fs::create_dir_all(&case.failures)
+                .map_err(|error| unwritable(&case.failures, &error))?;
+            let path =
+                traces::for_user(&case.failures).join(traces::file_name(&case.id, &failure.trace));
+            machine.core_files = Some(["core", "last.core"].map(|it| path.with_extension(it)));
+            failure.core_files = machine.run(&failure.trace.plan)?.core_files;
+            failure.core_files.first().ok_or("it ends too suddenly for a core file")?;
+        }
+        Ok(())
+    }
+
+    /// Keeps `failure` as a regression trace.
+    pub(super) fn keep(&self, failure: &mut Failure) -> Result<(), String> {
+        let share = self.replayer().share(&failure.trace)?;
+        let path = traces::save(&self.simulation.case, &failure.trace, Some(share))?;
+        failure.kept = Some(Kept { path, share });
+        Ok(())
+    }
+}

@@ -1,0 +1,115 @@
+//! Runs existing tests under seeds, without an edit. This is `cargo seedbed test`, and
+//! `seedbed stress` for any one command. `docs/flaky-tests.md` is their guide.
+//!
+//! The library serves these two commands, and has no stable interface. Each module depends only on
+//! those above it.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `options`, `case` | the command line, and one test with the way to start it |
+//! | `native`, `simulation` | a test's runs, without and with the supervisor |
+//! | `traces`, `seeds`, `difference` | files, a range of seeds, and why all of them fail |
+//! | `outcome`, `examination` | the verdict on a test, and how it is reached |
+//! | `report`, `suite` | the output, and all tests on all cores |
+//! | `cargo`, `command` | the tests of a workspace, and that of `stress` |
+
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
+
+mod cargo;
+mod case;
+mod command;
+mod difference;
+mod examination;
+mod native;
+mod options;
+mod outcome;
+mod report;
+mod seeds;
+mod simulation;
+mod suite;
+mod traces;
+
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+
+use options::{CommandLine, Options};
+
+/// The exit status for bad usage or input.
+const BAD_INPUT: u8 = 2;
+
+/// The subcommand `stress`.
+#[doc(hidden)]
+pub fn stress_command() -> Command {
+    command::Stress::augment_args(Command::new("stress"))
+        .about("Runs any one command under seeds, to find and repeat a flaky test")
+        .display_order(2)
+}
+
+/// Runs the subcommand `stress`, and returns its exit status.
+#[doc(hidden)]
+pub fn run_stress(matches: &ArgMatches) -> Result<u8, String> {
+    command::run(&parsed(matches), &words()?)
+}
+
+fn parsed<O: FromArgMatches>(matches: &ArgMatches) -> O {
+    O::from_arg_matches(matches).expect("clap has checked the arguments")
+}
+
+/// The words of the command line, as the user has typed them.
+fn words() -> Result<Vec<String>, String> {
+    let words: Result<Vec<_>, _> = std::env::args_os().map(OsString::into_string).collect();
+    let mut words = words.map_err(|word| format!("the argument {word:?} is not UTF-8"))?;
+    if let [program, subcommand, ..] = &mut words[..]
+        && subcommand == "seedbed"
+    {
+        *program = "cargo".to_owned();
+    }
+    Ok(words)
+}
+
+fn definition() -> Command {
+    let test = Options::augment_args(Command::new("test"))
+        .about("Builds your tests as `cargo test` does, and runs each under seeds")
+        .override_usage("cargo seedbed test [OPTIONS] [FILTER] [-- LIBTEST'S OPTIONS]")
+        .after_help(
+            "All other arguments are those of `cargo test`, such as `-p`, `--features`, `--lib` \
+             and `--release`. To exclude tests, end with `-- --skip NAME`.",
+        );
+    Command::new("cargo seedbed")
+        .bin_name("cargo seedbed")
+        .about("Finds and repeats flaky tests by deterministic simulation")
+        .version(env!("CARGO_PKG_VERSION"))
+        .no_binary_name(true)
+        .subcommand_required(true)
+        .arg_required_else_help(true)
+        .subcommands([test, stress_command()])
+}
+
+fn run() -> Result<u8, String> {
+    let words = words()?;
+    let first = if words.get(1).is_some_and(|word| word == "seedbed") { 2 } else { 1 };
+    match words.get(first).map(String::as_str) {
+        Some(cargo::RUNNER) => cargo::print_invocation(&words[first + 1..]),
+        Some("test") => {
+            let line = CommandLine::split(&words, first + 1);
+            let matches =
+                definition().get_matches_from([&words[first..=first], &line.own].concat());
+            cargo::run(parsed(matches.subcommand().expect("it is required").1), &line)
+        }
+        _ => {
+            let matches = definition().get_matches_from(&words[first..]);
+            run_stress(matches.subcommand().expect("it is required").1)
+        }
+    }
+}
+
+/// Runs `cargo seedbed`.
+#[doc(hidden)]
+pub fn main() -> ExitCode {
+    ExitCode::from(run().unwrap_or_else(|error| {
+        report::warn(&format!("error: {error}"));
+        BAD_INPUT
+    }))
+}

@@ -1,0 +1,5 @@
+//! The command `cargo seedbed`.
+
+fn main() -> std::process::ExitCode {
+    cargo_seedbed::main()
+}

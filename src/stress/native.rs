@@ -1,0 +1,163 @@
+//! Runs of a test without the supervisor, which give each verdict a second opinion.
+
+use std::fmt::{self, Display};
+use std::fs::{self, File};
+use std::process::{Child, ExitStatus};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use seedbed_programs::harness::colours::without_colours;
+use seedbed_programs::harness::scratch;
+use seedbed_support::interrupt::interrupted;
+use seedbed_support::plural::counted;
+use serde::Serialize;
+
+use crate::case::Case;
+
+/// The number of native runs before a failure is reported.
+const CHECKS: u32 = 5;
+/// The bytes of output at which a run is ended.
+const OUTPUT_MAX: u64 = 100_000_000;
+const POLLING_INTERVAL_MAX: Duration = Duration::from_millis(20);
+
+/// Native runs take turns. Tests that share a port or a file often rely on a lock within their
+/// binary, which does not reach across processes.
+static TURN: Mutex<()> = Mutex::new(());
+
+/// The time limit of a native run.
+#[derive(Clone, Copy)]
+pub struct Timeout {
+    pub time: Duration,
+    /// Whether the test is known to need far less time, so that it hangs if it reaches the limit.
+    pub is_failure: bool,
+}
+
+/// What the native runs of a test have shown.
+#[derive(Default, Serialize)]
+pub struct Native {
+    pub passes: u32,
+    pub failures: u32,
+    /// Whether a run has reached a limit that says nothing about the test. None follows it.
+    is_cut: bool,
+    /// The output of the first run that has failed, and then a line on how it has ended.
+    #[serde(skip)]
+    pub output: Vec<String>,
+}
+
+impl Display for Native {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let runs = counted(self.passes + self.failures, "run");
+        match (self.passes, self.failures) {
+            (0, 0) if self.is_cut => f.write_str("natively, it has not ended within its limits"),
+            (0, 0) => f.write_str("it has not run natively"),
+            (passes, 0) => write!(f, "natively, it passes {passes} of {runs}"),
+            (_, failures) => write!(f, "natively, it fails {failures} of {runs}"),
+        }
+    }
+}
+
+/// A child that leads a process group, which is killed when this value is dropped.
+struct Group(Child);
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        #[cfg(unix)]
+        {
+            use rustix::process::{Pid, Signal, kill_process_group};
+            let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
+        }
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+enum Ending {
+    Exit(ExitStatus),
+    Timeout,
+    /// The user has interrupted the run, or it has written too much.
+    Cut,
+}
+
+fn wait(mut group: Group, log: &File, limit: Duration) -> io::Result<Ending> {
+    let begin = Instant::now();
+    while !interrupted() && log.metadata()?.len() < OUTPUT_MAX {
+        if let Some(status) = group.0.try_wait()? {
+            return Ok(Ending::Exit(status));
+        } else if begin.elapsed() > limit {
+            return Ok(Ending::Timeout);
+        }
+        thread::sleep(
+            (begin.elapsed() / 8).clamp(Duration::from_micros(500), POLLING_INTERVAL_MAX),
+        );
+    }
+    Ok(Ending::Cut)
+}
+
+impl Native {
+    /// Runs the test until it has had the runs that a failure needs.
+    pub fn check(&mut self, case: &Case, timeout: Timeout) -> Result<(), String> {
+        self.run_while(case, timeout, &|native, _| native.passes + native.failures < CHECKS)
+    }
+
+    /// Runs the test at least once, and then until it fails or has used its `budget`.
+    pub fn search(
+        &mut self,
+        case: &Case,
+        timeout: Timeout,
+        budget: Duration,
+    ) -> Result<(), String> {
+        self.run_while(case, timeout, &|native, elapsed| {
+            native.failures == 0 && (native.passes == 0 || elapsed < budget)
+        })
+    }
+
+    pub fn always_fails(&self) -> bool {
+        self.failures >= CHECKS && self.passes == 0
+    }
+
+    fn run_while(
+        &mut self,
+        case: &Case,
+        timeout: Timeout,
+        goes_on: &dyn Fn(&Native, Duration) -> bool,
+    ) -> Result<(), String> {
+        let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+        let begin = Instant::now();
+        while !self.is_cut && !interrupted() && goes_on(self, begin.elapsed()) {
+            self.run(case, timeout)
+                .map_err(|error| format!("it can't be run natively: {error}"))?;
+        }
+        Ok(())
+    }
+
+    fn run(&mut self, case: &Case, timeout: Timeout) -> io::Result<()> {
+        let folder = scratch::folder()?;
+        let [path, temporary] = ["output", "t"].map(|name| folder.path().join(name));
+        fs::create_dir(&temporary)?;
+        let (log, mut command) = (File::create(&path)?, case.invocation.command());
+        command.env("TMPDIR", temporary).stdout(log.try_clone()?).stderr(log.try_clone()?);
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        let failure = match wait(Group(command.spawn()?), &log, timeout.time)? {
+            Ending::Exit(status) if status.success() => {
+                self.passes += 1;
+                return Ok(());
+            }
+            Ending::Exit(status) => format!("({status})"),
+            Ending::Timeout if timeout.is_failure => {
+                format!("(it has not ended within {} s)", timeout.time.as_secs())
+            }
+            Ending::Timeout | Ending::Cut => {
+                self.is_cut = true;
+                return Ok(());
+            }
+        };
+        self.failures += 1;
+        if self.failures == 1 {
+            let bytes = fs::read(path)?;
+            self.output.extend(String::from_utf8_lossy(&bytes).lines().map(without_colours));
+            self.output.push(failure);
+        }
+        Ok(())
+    }
+}

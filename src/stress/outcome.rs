@@ -1,0 +1,122 @@
+//! The verdict on one test, with its evidence.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use seedbed_programs::harness::regressions::Kept;
+use seedbed_programs::harness::verdict::NO_VERDICT;
+use seedbed_supervisor::local::CoreFile;
+use serde::Serialize;
+
+use crate::case::Id;
+use crate::difference::Cause;
+use crate::native::Native;
+use crate::seeds::Tally;
+use crate::simulation::Trace;
+
+/// The verdict on a test. Of several, the greatest decides the exit status.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Status {
+    Passed,
+    Interrupted,
+    /// The test is too long, or meets a limit of the supervisor.
+    NotSimulated,
+    /// The test passes natively, but fails under every seed.
+    Difference,
+    /// The test has failed natively, but under no seed.
+    FlakyNotRepeated,
+    Flaky,
+    /// A kept or a given trace fails.
+    Reproduced,
+    /// The test always fails natively, or has never passed at all.
+    Broken,
+}
+
+impl Status {
+    pub fn exit_status(self) -> u8 {
+        match self {
+            Status::Passed => 0,
+            Status::Interrupted | Status::NotSimulated | Status::Difference => NO_VERDICT,
+            Status::FlakyNotRepeated | Status::Flaky | Status::Reproduced | Status::Broken => 1,
+        }
+    }
+
+    /// The verdict at the start of a test's line.
+    pub fn label(self) -> &'static str {
+        match self {
+            Status::Passed => "PASS",
+            Status::Interrupted => "INTERRUPTED",
+            Status::NotSimulated => "NOT SIMULATED",
+            Status::Difference => "DIFFERENCE",
+            Status::FlakyNotRepeated => "NOT REPEATED",
+            Status::Flaky => "FLAKY",
+            Status::Reproduced => "REPRODUCED",
+            Status::Broken => "BROKEN",
+        }
+    }
+
+    /// The verdict after a number of tests.
+    pub fn words(self) -> &'static str {
+        match self {
+            Status::Passed => "passed",
+            Status::Interrupted => "interrupted",
+            Status::NotSimulated => "not simulated",
+            Status::Difference => "with a difference of the simulation",
+            Status::FlakyNotRepeated => "flaky and not repeated",
+            Status::Flaky => "flaky",
+            Status::Reproduced => "failed by a trace",
+            Status::Broken => "broken",
+        }
+    }
+}
+
+/// A simulated run that has failed, and its files.
+pub struct Failure {
+    pub trace: Trace,
+    /// The file of the trace, if the run repeats.
+    pub path: Option<PathBuf>,
+    /// Whether that file is a regression trace.
+    pub is_regression: bool,
+    pub kept: Option<Kept>,
+    pub core_files: Vec<CoreFile>,
+}
+
+impl Failure {
+    pub fn new(trace: Trace) -> Failure {
+        Failure { trace, path: None, is_regression: false, kept: None, core_files: Vec::new() }
+    }
+}
+
+/// All that is reported of one test.
+pub struct Outcome {
+    pub id: Id,
+    pub status: Status,
+    pub tally: Tally,
+    pub native: Native,
+    /// The number of traces that have been replayed.
+    pub replays: usize,
+    pub failure: Option<Failure>,
+    pub cause: Option<Cause>,
+    /// Why the test has no verdict, and what limits its verdict.
+    pub notes: Vec<String>,
+    pub time: Duration,
+}
+
+impl Outcome {
+    /// The outcome of a test that has not run.
+    pub fn new(id: Id) -> Outcome {
+        let (tally, native, replays, failure, cause, notes, time) = Default::default();
+        Outcome {
+            id,
+            status: Status::Interrupted,
+            tally,
+            native,
+            replays,
+            failure,
+            cause,
+            notes,
+            time,
+        }
+    }
+}

@@ -1,0 +1,256 @@
+//! The results as text, as JSON and as JUnit XML. Only this module prints.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use clap::builder::styling::AnsiColor;
+use seedbed_libtest::junit::{self, TestCase};
+use seedbed_programs::harness::colours::without_colours;
+use seedbed_programs::harness::switches;
+use seedbed_programs::harness::text::{excerpt, quoted};
+use seedbed_supervisor::local::{CoreFile, Moment};
+use seedbed_support::label::Label;
+use seedbed_support::plural::counted;
+use serde_json::{Value, json};
+
+use crate::case::Id;
+use crate::options::{CommandLine, Options};
+use crate::outcome::{Failure, Outcome, Status};
+use crate::simulation::Trace;
+
+/// The most lines of each stream that a report has, unless it is that of a replay.
+const LINES_MAX: usize = 60;
+const COLUMNS_MAX: usize = 1_000;
+
+/// Prints lines to standard output, without those of another thread between them.
+pub fn print(lines: &[String]) {
+    let _ = writeln!(anstream::stdout(), "{}", lines.join("\n"));
+}
+
+pub fn print_json(value: &Value) {
+    let _ = writeln!(std::io::stdout(), "{value}");
+}
+
+pub fn warn(text: &str) {
+    let lines = Vec::from_iter(text.lines().map(|line| excerpt(line, usize::MAX)));
+    let _ = writeln!(std::io::stderr(), "{}", lines.join("\n"));
+}
+
+/// A line in the style of cargo's, whose `label` has the colour of `status`.
+pub fn heading(label: &str, status: Status, text: &str) -> String {
+    let colour = match status.exit_status() {
+        0 => AnsiColor::Green,
+        1 => AnsiColor::Red,
+        _ => AnsiColor::Yellow,
+    };
+    let style = colour.on_default().bold();
+    format!("{style}{label:>13}{style:#} {}", excerpt(text, COLUMNS_MAX))
+}
+
+fn quoted_path(path: &Path) -> String {
+    quoted(&[path.display().to_string()])
+}
+
+/// The evidence for a verdict in a few words.
+fn extent(Outcome { tally, replays, .. }: &Outcome) -> String {
+    let seeds = counted(tally.seeds(), "seed");
+    match (tally.failures, replays) {
+        (1, _) => format!("1 of {seeds} fails"),
+        (2.., _) => format!("{} of {seeds} fail", tally.failures),
+        (0, 0) => seeds,
+        (0, _) if tally.seeds() == 0 => counted(replays, "trace"),
+        (0, _) => format!("{}, {seeds}", counted(replays, "trace")),
+    }
+}
+
+fn headline(outcome: &Outcome) -> String {
+    let (seconds, status) = (outcome.time.as_secs_f64(), outcome.status);
+    heading(
+        status.label(),
+        status,
+        &format!("[{seconds:7.2}s] {} ({})", outcome.id, extent(outcome)),
+    )
+}
+
+/// The verdict on all tests together.
+pub fn overall(outcomes: &[Outcome]) -> Status {
+    outcomes.iter().map(|outcome| outcome.status).max().unwrap_or(Status::Interrupted)
+}
+
+fn counts(outcomes: &[Outcome]) -> BTreeMap<Status, usize> {
+    let mut counts = BTreeMap::new();
+    outcomes.iter().for_each(|outcome| *counts.entry(outcome.status).or_default() += 1);
+    counts
+}
+
+/// The last lines of a report: the counts, and again each test that has not passed.
+pub fn summary(outcomes: &[Outcome], time: Duration) -> Vec<String> {
+    let counts = counts(outcomes).into_iter().map(|(it, count)| format!("{count} {}", it.words()));
+    let (tests, counts) = (counted(outcomes.len(), "test"), Vec::from_iter(counts).join(", "));
+    let text = format!("[{:7.2}s] {tests}: {counts}", time.as_secs_f64());
+    let failed = outcomes.iter().filter(|it| it.status > Status::Interrupted && outcomes.len() > 1);
+    [heading("Summary", overall(outcomes), &text)].into_iter().chain(failed.map(headline)).collect()
+}
+
+/// The standard output of the test `name`, without the lines that libtest prints around it.
+fn own_output<'a>(stdout: &'a str, name: &str) -> &'a str {
+    let Some(text) = stdout.strip_prefix("\nrunning 1 test\n") else { return stdout };
+    let text = text.strip_prefix(&format!("test {name} ... ")).unwrap_or(text);
+    let end = format!("FAILED\n\nfailures:\n\nfailures:\n    {name}\n\ntest result: ");
+    text.rsplit_once(&end).map_or(text, |(own, _)| own)
+}
+
+fn core_line(index: usize, CoreFile { moment, path, executable }: &CoreFile) -> String {
+    let moment = match moment {
+        Moment::Exit => "exit with a failure",
+        Moment::Signal => "fatal signal",
+        Moment::Panic => "panic",
+        Moment::Hang => "hang",
+    };
+    let which = if index == 0 { "" } else { "last " };
+    Label::Debug.line(&match executable {
+        Ok(program) => {
+            format!("gdb {} {}  # at the {which}{moment}", quoted_path(program), quoted_path(path))
+        }
+        Err(reason) => format!("{} can't be written: {reason}", quoted_path(path)),
+    })
+}
+
+/// What the report on a test depends on, besides its outcome.
+pub struct Report<'a> {
+    pub options: &'a Options,
+    pub line: &'a CommandLine,
+}
+
+impl Report<'_> {
+    fn is_full(&self) -> bool {
+        self.options.replay.is_some()
+    }
+
+    /// The `text` of a stream below its `title`, without empty lines, and perhaps without its
+    /// middle.
+    fn output(&self, title: &str, text: &str) -> Vec<String> {
+        let lines = text.lines().filter(|line| !line.trim().is_empty());
+        let mut lines = Vec::from_iter(lines.map(|line| format!("  {}", without_colours(line))));
+        if !self.is_full() && lines.len() > LINES_MAX + 1 {
+            let (first, omitted) = (LINES_MAX / 3, lines.len() - LINES_MAX);
+            lines.splice(first..first + omitted, [format!("  … {omitted} lines")]);
+        }
+        lines.splice(..0, (!text.trim().is_empty()).then(|| format!("{title}:")));
+        lines
+    }
+
+    fn listing(&self, test: &Id, Trace { from, verdict, plan, run, .. }: &Trace) -> Vec<String> {
+        let reasons = verdict.violation().into_iter().flat_map(|it| &it.reasons);
+        let mut lines = Vec::from_iter(reasons.map(|reason| format!("{from}: {reason}")));
+        for (name, stream) in [("stdout", &run.stdout), ("stderr", &run.stderr)] {
+            let title = if stream.is_cut { &format!("the end of {name}") } else { name };
+            let text = own_output(&stream.text, test.name.as_deref().unwrap_or_default());
+            lines.extend(self.output(title, text));
+        }
+        let stacks = run.stacks.of_preemptions(run.preemptions.len());
+        for (switch, stack) in run.preemptions.iter().zip(stacks) {
+            lines.push(switches::line(switch, stack));
+            lines.extend(stack.into_iter().flat_map(|stack| stack.lines(self.is_full())));
+        }
+        lines.extend(run.stacks.threads_of(0, self.is_full()));
+        lines.extend(plan.busy_loops.iter().map(switches::busy_loop));
+        lines.extend(run.stacks.advice().map(str::to_owned));
+        lines
+    }
+
+    /// The command that replays `failure` with these further `options`.
+    fn replay(&self, failure: &Failure, options: &[&str]) -> Option<String> {
+        let path = failure.path.as_ref()?.to_string_lossy();
+        Some(self.line.with(&[&["--replay", &path], options].concat()))
+    }
+
+    fn commands(&self, failure: &Failure, status: Status) -> Vec<String> {
+        let line =
+            |label: Label, options: &[&str]| Some(label.line(&self.replay(failure, options)?));
+        let mut lines = Vec::from_iter(line(Label::Replay, &[]));
+        lines.extend(line(Label::Debug, &["--debug"]).filter(|_| !self.options.debug));
+        lines.extend(failure.core_files.iter().enumerate().map(|(index, it)| core_line(index, it)));
+        if let Some(kept) = &failure.kept {
+            lines.extend(kept.lines(quoted_path));
+        } else if !failure.is_regression && matches!(status, Status::Flaky | Status::Reproduced) {
+            lines.extend(line(Label::KeepIt, &["--keep"]));
+        }
+        lines
+    }
+
+    /// All that is said of a test below its headline.
+    fn details(&self, outcome: &Outcome) -> Vec<String> {
+        let Outcome { status, native, failure, .. } = outcome;
+        let mut lines = outcome.notes.clone();
+        if *status != Status::Reproduced
+            && (*status > Status::NotSimulated
+                || native.passes > 0 && *status == Status::NotSimulated)
+        {
+            lines.push(native.to_string());
+        }
+        lines.extend(outcome.cause.iter().map(ToString::to_string));
+        if *status == Status::Flaky && failure.iter().any(|it| it.trace.run.preemptions.is_empty())
+        {
+            let cause =
+                "it needs no preemption, only an order of its threads, random bytes or a time";
+            lines.push(cause.to_owned());
+        }
+        lines.extend(match failure {
+            Some(failure) => self.listing(&outcome.id, &failure.trace),
+            None => self.output("native output", &native.output.join("\n")),
+        });
+        let commands = failure.iter().flat_map(|failure| self.commands(failure, *status));
+        lines.iter().map(|line| excerpt(line, COLUMNS_MAX)).chain(commands).collect()
+    }
+
+    pub fn lines(&self, outcome: &Outcome) -> Vec<String> {
+        let details = self.details(outcome).into_iter().map(|line| format!("    {line}"));
+        [headline(outcome)].into_iter().chain(details).collect()
+    }
+
+    fn json_of(&self, outcome: &Outcome) -> Value {
+        let Outcome { id, status, tally, native, replays, cause, notes, .. } = outcome;
+        let failure = outcome.failure.as_ref().map(|failure| {
+            let core_files = failure.core_files.iter().map(|it| it.path.to_string_lossy());
+            json!({
+                "violation": failure.trace.verdict.json()["violation"],
+                "run": failure.trace.run,
+                "trace": failure.path.as_deref().map(Path::to_string_lossy),
+                "replay": self.replay(failure, &[]),
+                "kept": failure.kept.as_ref().map(|kept| kept.path.to_string_lossy()),
+                "core_files": Vec::from_iter(core_files),
+            })
+        });
+        let written = Vec::from_iter(tally.outside_writes.iter().map(|it| it.to_string_lossy()));
+        json!({
+            "binary": id.binary, "name": id.name, "verdict": status,
+            "seeds": tally.seeds(), "failed_seeds": tally.failures, "replayed_traces": replays,
+            "preemptions": tally.preemptions, "native": native, "failure": failure,
+            "cause": cause, "outside_writes": written, "notes": notes,
+            "seconds": outcome.time.as_secs_f64(), "report": self.details(outcome),
+        })
+    }
+
+    pub fn json(&self, outcomes: &[Outcome], ignored: usize, notes: &[String]) -> Value {
+        let tests = Vec::from_iter(outcomes.iter().map(|outcome| self.json_of(outcome)));
+        json!({
+            "verdict": overall(outcomes), "counts": counts(outcomes), "ignored": ignored,
+            "notes": notes, "tests": tests,
+        })
+    }
+
+    /// The JUnit document, in which each test that has not passed is a failure.
+    pub fn junit(&self, outcomes: &[Outcome]) -> String {
+        let case = |outcome: &Outcome| {
+            let failure = (outcome.status != Status::Passed).then(|| {
+                let details = self.details(outcome).join("\n");
+                format!("{} ({})\n{details}", outcome.status.label(), extent(outcome))
+            });
+            TestCase { name: outcome.id.to_string(), failure, seconds: outcome.time.as_secs_f64() }
+        };
+        junit::standalone(&Vec::from_iter(outcomes.iter().map(case)))
+    }
+}

@@ -1,0 +1,89 @@
+//! Runs the seeds of one test, and counts those that fail.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::time::Instant;
+
+use seedbed_programs::harness::verdict::Verdict;
+use seedbed_support::in_order::in_order;
+use seedbed_support::progress::Progress;
+
+use crate::options::SEEDS;
+use crate::simulation::{Simulation, Trace};
+
+/// The seeds that run whatever the time. Seed 0 alone would have no preemption.
+const SEEDS_MIN: u64 = 2;
+
+/// How seeds are run.
+#[derive(Clone, Copy)]
+pub struct Pace<'a> {
+    /// The number of runs at a time.
+    pub jobs: usize,
+    /// When no further seed is started.
+    pub deadline: Option<Instant>,
+    /// What is told of each seed that has run.
+    pub count_seed: &'a (dyn Fn() + Sync),
+}
+
+/// What the seeds of a test have shown.
+#[derive(Default)]
+pub struct Tally {
+    pub passes: u64,
+    pub failures: u64,
+    pub first_failure: Option<Trace>,
+    /// Why the last seed has no verdict, if it has none.
+    pub gap: Option<String>,
+    /// The number of preemptions that have happened.
+    pub preemptions: usize,
+    /// The files that runs have written outside their private folders.
+    pub outside_writes: BTreeSet<PathBuf>,
+}
+
+impl Tally {
+    pub fn seeds(&self) -> u64 {
+        self.passes + self.failures
+    }
+
+    /// Runs `seeds`, up to one without a verdict. After a failure, only so many run as the share of
+    /// failures needs. The result does not depend on the number of jobs.
+    pub fn run(&mut self, simulation: &Simulation, seeds: Range<u64>, pace: Pace<'_>) {
+        let goes_on = |tally: &Tally| {
+            tally.gap.is_none()
+                && (tally.failures == 0 || tally.seeds() < SEEDS.end)
+                && (tally.seeds() < SEEDS_MIN
+                    || pace.deadline.is_none_or(|end| Instant::now() < end))
+        };
+        // A pool runs ahead of its results, and a further seed may take long.
+        let mut seeds = seeds;
+        while !seeds.is_empty() && goes_on(self) && !seedbed_support::interrupt::interrupted() {
+            let batch = if pace.jobs == 1 { 1 } else { self.seeds().max(pace.jobs as u64) };
+            let count = batch.min(seeds.end - seeds.start);
+            let run = |index| simulation.run_seed(seeds.start + index as u64);
+            in_order(pace.jobs, count as usize, &Progress::hidden(), run, |result| {
+                (pace.count_seed)();
+                match result {
+                    Ok(trace) => self.add(trace),
+                    Err(reason) => self.gap = Some(reason),
+                }
+                goes_on(self)
+            });
+            seeds.start += count;
+        }
+    }
+
+    fn add(&mut self, mut trace: Trace) {
+        self.outside_writes.append(&mut trace.outside_writes);
+        self.preemptions += trace.run.preemptions.len();
+        match &trace.verdict {
+            Verdict::Holds => self.passes += 1,
+            Verdict::Violated(_) => {
+                self.failures += 1;
+                self.first_failure.get_or_insert(trace);
+            }
+            Verdict::Incomplete { reason } | Verdict::Vacuous { reason, .. } => {
+                self.gap = Some(format!("{}: {reason}", trace.from));
+            }
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! The simulated machine on which a test runs once.
+
+use std::net::Ipv4Addr;
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use seedbed_programs::harness::one_shot::{GO_ON, Patience, run_with_coverage};
+use seedbed_programs::harness::outside::Outside;
+use seedbed_programs::harness::preemptions::SEVERAL_PROCESSORS;
+use seedbed_programs::harness::random::Random;
+use seedbed_programs::harness::scratch::{self, set_mode};
+use seedbed_programs::harness::stacks::{Stacks, Waiter};
+use seedbed_programs::harness::time::{self, NANOSECONDS, SECOND, Time};
+use seedbed_programs::harness::verdict::{Stop, Violation};
+use seedbed_supervisor::local::{
+    Boot, CoreFile, CoreFiles, Coverage, Devices, LocalProcess, Mount, Namespace, OutsideFiles,
+    Tracer, waiting_threads, with_tracer,
+};
+use seedbed_supervisor::network::Interface;
+use seedbed_supervisor::{Failure, Launch, Output, Rules, Switch};
+
+use super::run::{ENDS, PASSES, Plan, Run};
+use crate::case::Case;
+use crate::options::Limits;
+
+const DAY: Time = 86_400 * SECOND;
+/// A run is given up after a simulated week. The limit on system calls bounds its steps.
+const PATIENCE: Patience = Patience { seconds: 7 * DAY / SECOND, steps: u64::MAX };
+/// A run hangs if it takes `HANG_FACTOR` times the simulated time and the system calls of a passing
+/// one, and then `HANG_TIME` and `HANG_CALLS` more.
+const HANG_FACTOR: u64 = 10;
+const HANG_TIME: Time = 60 * SECOND;
+const HANG_CALLS: u64 = 20_000;
+
+/// A test's machine, and what is to be recorded on it.
+pub struct Machine<'a> {
+    case: &'a Case,
+    pub limits: Limits,
+    pub processors: u8,
+    /// The nanoseconds by which the date is later than the simulation's fixed one.
+    pub date: i64,
+    /// A run that has passed, by which a hang is told from a long test.
+    pub passing: Option<&'a Run>,
+    /// The coverage that the run extends.
+    pub coverage: Option<&'a Coverage>,
+    pub takes_stacks: bool,
+    /// The paths for the first and the last core file.
+    pub core_files: Option<[PathBuf; 2]>,
+}
+
+/// The results of a run.
+pub struct Record {
+    /// The plan, with the busy loops that the run has found.
+    pub plan: Plan,
+    pub run: Run,
+    /// Why the run has not passed.
+    pub stop: Option<Stop>,
+    pub outside: Outside,
+    pub coverage: Option<Coverage>,
+    pub core_files: Vec<CoreFile>,
+}
+
+fn add_step(run: &mut Run, output: &mut Output, interface: &Interface) {
+    output.stdout.drain(..).for_each(|line| run.stdout.push(&(line + "\n")));
+    run.stderr.push(&std::mem::take(&mut output.stderr));
+    run.preemptions
+        .extend(output.switches.drain(..).filter(|it| matches!(it, Switch::Preempted { .. })));
+    run.unreachable = run.unreachable.or(interface.take_sent().first().map(|(_, it)| it.to));
+    run.usage = output.usage;
+}
+
+/// What the end of a test's process says about the test.
+fn stop_at(failure: &Failure) -> Option<Stop> {
+    let too_long = |option| format!("it is too long for simulation: it {failure} (`{option}`)");
+    Some(match failure {
+        Failure::Exited(0) => return None,
+        Failure::Exited(_) | Failure::Killed(_) => {
+            Stop::Violated(Violation::irrevocable(PASSES, format!("it {failure}"), None))
+        }
+        Failure::CallLimit(_) => Stop::Incomplete(too_long("--max-calls")),
+        Failure::CpuLimit(_) => Stop::Incomplete(too_long("--cpu-limit")),
+        Failure::MemoryLimit(_) => Stop::Incomplete(format!("it {failure} (`--memory`)")),
+        _ => Stop::Incomplete(format!("it {failure}")),
+    })
+}
+
+impl<'a> Machine<'a> {
+    pub fn new(case: &'a Case, limits: Limits) -> Machine<'a> {
+        let (date, passing, coverage, takes_stacks, core_files) = Default::default();
+        let processors = SEVERAL_PROCESSORS;
+        Machine { case, limits, processors, date, passing, coverage, takes_stacks, core_files }
+    }
+
+    /// Executes `plan`. No process and no temporary file is left when this returns.
+    pub fn run(&self, plan: &Plan) -> Result<Record, String> {
+        let record = with_tracer(|tracer| {
+            tracer.with_busy_loops(&plan.busy_loops, |busy_loops| {
+                self.attempt(tracer, Plan { busy_loops, ..plan.clone() })
+            })
+        });
+        record.map_err(|error| format!("the supervisor can't be started: {error}"))?
+    }
+
+    /// Loads the test, whose private files are in `root`.
+    fn start(
+        &self,
+        tracer: &Tracer,
+        plan: &Plan,
+        root: &Path,
+        devices: Devices,
+    ) -> io::Result<LocalProcess> {
+        let (invocation, memory) = (&self.case.invocation, root.join("shm"));
+        fs::create_dir(&memory)?;
+        set_mode(root, 0o711).and_then(|()| set_mode(&memory, 0o1777))?;
+        let namespace = Namespace::new("localhost", vec![Mount::new("/dev/shm", memory)])
+            .with_overlays(root, &self.case.private_folders)?;
+        let mut launch = Launch::new(&invocation.program, &invocation.folder);
+        launch.arguments.clone_from(&invocation.arguments);
+        launch.environment.clone_from(&invocation.environment);
+        launch.environment.push(("TMPDIR".to_owned(), "/tmp".to_owned()));
+        (launch.seed, launch.rules, launch.processors) = (plan.seed, Rules::V5, self.processors);
+        (launch.memory_max, launch.cpu_max) = (self.limits.memory, self.limits.cpu_limit);
+        // Some generators of random numbers are seeded from a clock.
+        let time_of_day = Random::new(plan.seed, "clock").below(DAY * NANOSECONDS).cast_signed();
+        let boot = Boot { time: -time_of_day - (DAY * NANOSECONDS).cast_signed(), id: 0 };
+        let (namespace, calls_max) = (Some(namespace), Some(self.limits.max_calls));
+        let mut process =
+            tracer.spawn_with(&launch, Devices { namespace, boot, calls_max, ..devices })?;
+        process.set_clock_offset(self.date + time_of_day);
+        process.end_input();
+        plan.preemptions.iter().for_each(|it| process.preempt_later(it.preemption.clone()));
+        Ok(process)
+    }
+
+    fn attempt(&self, tracer: &Tracer, plan: Plan) -> Result<Record, String> {
+        let cannot_start = |error| format!("it can't be started: {error}");
+        let root = scratch::folder().map_err(cannot_start)?;
+        let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), plan.seed);
+        let (outside, cores) =
+            (OutsideFiles::new(root.path()), self.core_files.clone().map(CoreFiles::new));
+        let devices = Devices {
+            interface: Some(interface.clone()),
+            outside: Some(outside.clone()),
+            core_files: cores.clone(),
+            ..Devices::default()
+        };
+        let mut process = self.start(tracer, &plan, root.path(), devices).map_err(cannot_start)?;
+        if self.takes_stacks {
+            tracer.record_stacks();
+        }
+        let (mut run, mut coverage, mut next) = (Run::default(), self.coverage.cloned(), None);
+        coverage.iter_mut().for_each(Coverage::begin);
+        let machine = (&mut process, &interface);
+        let ending = run_with_coverage(machine, PATIENCE, coverage.as_mut(), &mut |output| {
+            add_step(&mut run, output, &interface);
+            run.end = next.unwrap_or(0) / NANOSECONDS;
+            next = output.wake.into_iter().chain(interface.next_timer()).min();
+            if self.is_overdue(&run) { Ok(ControlFlow::Break(())) } else { GO_ON }
+        })?;
+        run.denied = ending.denied;
+        if self.takes_stacks {
+            run.stacks = Stacks::recorded_by(tracer);
+            let threads = waiting_threads(&[Some(&process)]).into_iter();
+            run.stacks.threads = threads.map(|(node, thread)| Waiter::new(node, thread)).collect();
+        }
+        drop(process);
+        let outside = Outside::of(&outside);
+        let mut stop = match &ending.failure {
+            Some(failure) => stop_at(failure),
+            None => Some(self.stop_at_hang(&run, next.is_some())),
+        };
+        if let (Some(Stop::Violated(_)), Some(file)) = (&stop, outside.leftovers.first()) {
+            stop = Some(Stop::Incomplete(format!(
+                "it fails, but has read {}, which an earlier run has left",
+                file.display()
+            )));
+        }
+        let core_files = cores.iter().flat_map(CoreFiles::written).collect();
+        Ok(Record { plan, run, stop, outside, coverage, core_files })
+    }
+
+    fn is_overdue(&self, run: &Run) -> bool {
+        self.passing.is_some_and(|passing| {
+            run.end > HANG_FACTOR * passing.end + HANG_TIME
+                && run.usage.calls > HANG_FACTOR * passing.usage.calls + HANG_CALLS
+        })
+    }
+
+    /// What it says about a test that `run` was given up, while it `has_timer` or not.
+    fn stop_at_hang(&self, run: &Run, has_timer: bool) -> Stop {
+        let reason = match self.passing {
+            _ if !has_timer => "it hangs: all threads wait, and none has a timeout".to_owned(),
+            Some(passing) => format!(
+                "it hangs: it has not ended at {} of simulated time, and a passing run ends at {}",
+                time::shown(run.end),
+                time::shown(passing.end)
+            ),
+            None => return Stop::Incomplete("it does not end within a simulated week".to_owned()),
+        };
+        Stop::Violated(Violation::new(ENDS, reason, None))
+    }
+}

@@ -1,0 +1,48 @@
+//! What can't be run gets a message, and an interrupt leaves nothing behind.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Read};
+use std::process::Stdio;
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::project::Project;
+
+#[test]
+fn bad_input_names_its_cause() {
+    let project = Project::new();
+    for (arguments, cause) in [
+        ("test nothing", "no test matches `nothing`"),
+        ("test plain_broken", "add `-- --ignored`"),
+        ("test --doc", "cargo test --doc"),
+        ("test --seeds 5..", "needs `--for`"),
+        ("test --shard 2/2", "numbered from 0"),
+        ("test plain --shard 0/4", "too many for 3 tests"),
+        ("test --no-such-option", "--no-such-option"),
+        ("test --replay Cargo.toml", "is no trace"),
+        ("test --regressions nowhere", "no such folder"),
+        ("stress -- ./nothing", "./nothing is not found"),
+    ] {
+        project.run(&format!("cargo seedbed {arguments}")).expect(2, &[cause]);
+    }
+    project.write("lib.rs", "fn");
+    project.run("cargo seedbed test").expect(2, &["lib.rs:1", "no test has run"]);
+    fs::remove_file(project.path("Cargo.toml")).unwrap();
+    project.run("cargo seedbed test").expect(2, &["could not find `Cargo.toml`"]);
+}
+
+#[test]
+fn an_interrupt_reports_the_results_so_far() {
+    let project = Project::new();
+    let line = "exec cargo-seedbed test --for 1h --test-threads 1 -- plain_sum world_of_sockets";
+    let mut child =
+        project.shell(line).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let (mut stdout, mut text) = (BufReader::new(child.stdout.take().unwrap()), String::new());
+    while !text.contains("PASS") {
+        assert!(stdout.read_line(&mut text).unwrap() > 0, "{text}");
+    }
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    stdout.read_to_string(&mut text).unwrap();
+    project.ended(child.wait_with_output().unwrap()).expect(3, &[]);
+    assert!(text.contains("1 passed, 1 interrupted"), "{text}");
+}

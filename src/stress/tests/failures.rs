@@ -1,0 +1,48 @@
+//! The report of a flaky test, and the commands in it.
+
+use std::fs;
+
+use crate::project::Project;
+
+#[test]
+#[ignore = "needs gdb"]
+fn a_race_is_found_replayed_debugged_and_kept() {
+    let project = Project::new();
+    let parts = ["an update is lost", "stdout:\n      counting\n    stderr:", "fixture::increment"];
+    let found = project.run("cargo seedbed test race_loses --seeds 0..1000").expect(1, &parts);
+    let found = found.expect(1, &["FLAKY", "of 5 runs"]);
+    let replay = project.run(found.after("replay:")).expect(1, &parts);
+    assert!(!replay.stdout.contains("differs"), "{}", replay.stdout);
+    let frames = ["rust_panic", "in fixture::race_loses_an_update () at lib.rs:"];
+    project.run(found.after("debug:")).expect(1, &frames);
+
+    let only_seed_0 = "cargo seedbed test race_loses --seeds 0 --no-native";
+    project.run(only_seed_0).expect(0, &["no thread has been preempted"]);
+    let keeping = project.run(found.after("keep it:")).expect(1, &[]);
+    let kept = keeping.after("kept:");
+    let text = fs::read_to_string(project.path(kept)).unwrap();
+    project.write(kept, &format!("\u{feff}{}", text.replace('\n', "\r\n")));
+    let source = fs::read_to_string(project.path("lib.rs")).unwrap();
+    project.write("lib.rs", &source.replace("\"counting\"", "\"{:?}\", env::args()"));
+    project.run(only_seed_0).expect(1, &["REPRODUCED", "an update is lost"]);
+    project
+        .run(&format!("FIXED=1 {only_seed_0}"))
+        .expect(0, &["1 trace, 1 seed", "may miss its bug"]);
+    project.write("lib.rs", "#[test] fn other() {}");
+    project.run("cargo seedbed test --no-native --seeds 0").expect(0, &[kept, "is not replayed"]);
+    project.write(kept, &text[..text.len() / 2]);
+    project.run("cargo seedbed test").expect(2, &[kept, "is damaged"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_hang_has_the_stacks_of_all_threads_and_its_fix_passes() {
+    let project = Project::new();
+    let line = "cargo seedbed test --no-native --json race --seeds";
+    let parts =
+        ["all threads wait", "waits for the futex", "a passing run ends at", "sleeps until"];
+    let found = project.run(&format!("{line} 0..1000 -- --skip loses")).expect(1, &parts);
+    assert_eq!(found.of_tests("/verdict"), ["flaky"; 2]);
+    assert_eq!(found.of_tests("/failure/violation/property"), ["the test ends"; 2]);
+    project.run(&format!("FIXED=1 {line} 0..100")).expect(0, &[]);
+}
