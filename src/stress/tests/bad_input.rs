@@ -4,12 +4,9 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::Stdio;
 
-use rustix::process::{Pid, Signal, kill_process};
-
 use crate::project::Project;
 
-#[test]
-fn bad_input_names_its_cause() {
+pub fn bad_input_names_its_cause() {
     let project = Project::new();
     for (arguments, cause) in [
         ("test nothing", "no test matches `nothing`"),
@@ -31,8 +28,7 @@ fn bad_input_names_its_cause() {
     project.run("cargo seedbed test").expect(2, &["could not find `Cargo.toml`"]);
 }
 
-#[test]
-fn an_interrupt_reports_the_results_so_far() {
+pub fn an_interrupt_reports_the_results_so_far() {
     let project = Project::new();
     let line = "exec cargo-seedbed test --for 1h --test-threads 1 -- plain_sum world_of_sockets";
     let mut child =
@@ -41,7 +37,7 @@ fn an_interrupt_reports_the_results_so_far() {
     while !text.contains("PASS") {
         assert!(stdout.read_line(&mut text).unwrap() > 0, "{text}");
     }
-    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    assert!(project.shell(&format!("kill -INT {}", child.id())).status().unwrap().success());
     stdout.read_to_string(&mut text).unwrap();
     project.ended(child.wait_with_output().unwrap()).expect(3, &[]);
     assert!(text.contains("1 passed, 1 interrupted"), "{text}");

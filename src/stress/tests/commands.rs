@@ -2,9 +2,7 @@
 
 use crate::project::Project;
 
-#[test]
-#[ignore = "slow"]
-fn preemptions_reach_a_program_that_a_shell_forks_and_executes() {
+pub fn preemptions_reach_a_program_that_a_shell_forks_and_executes() {
     let project = Project::new();
     project.run("rustc --edition 2024 --test -g lib.rs -o test").expect(0, &[]);
     let line = "cargo seedbed stress --seeds 0..3000 -- sh -c './test race_loses; exit $?'";
@@ -13,8 +11,7 @@ fn preemptions_reach_a_program_that_a_shell_forks_and_executes() {
     project.run(found.after("replay:")).expect(1, &parts);
 }
 
-#[test]
-fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
+pub fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
     let project = Project::new();
     let stress = |script| {
         project.run(&format!("cargo seedbed stress --no-native --seeds 0..3 -- sh -c '{script}'"))
@@ -24,8 +21,7 @@ fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
     stress("echo >>../count; test $(wc -l <../count) = 1").expect(3, &["an earlier run has left"]);
 }
 
-#[test]
-fn shards_divide_the_seeds() {
+pub fn shards_divide_the_seeds() {
     let line = "cargo seedbed stress --json --seeds 0..7 --shard 1/2 -- sleep 1000";
     assert_eq!(Project::new().run(line).expect(0, &[]).of_tests("/seeds"), [4]);
 }

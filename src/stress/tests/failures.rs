@@ -4,9 +4,7 @@ use std::fs;
 
 use crate::project::Project;
 
-#[test]
-#[ignore = "needs gdb"]
-fn a_race_is_found_replayed_debugged_and_kept() {
+pub fn a_race_is_found_replayed_debugged_and_kept() {
     let project = Project::new();
     let parts = ["an update is lost", "stdout:\n      counting\n    stderr:", "fixture::increment"];
     let found = project.run("cargo seedbed test race_loses --seeds 0..1000").expect(1, &parts);
@@ -34,9 +32,7 @@ fn a_race_is_found_replayed_debugged_and_kept() {
     project.run("cargo seedbed test").expect(2, &[kept, "is damaged"]);
 }
 
-#[test]
-#[ignore = "slow"]
-fn a_hang_has_the_stacks_of_all_threads_and_its_fix_passes() {
+pub fn a_hang_has_the_stacks_of_all_threads_and_its_fix_passes() {
     let project = Project::new();
     let line = "cargo seedbed test --no-native --json race --seeds";
     let parts =

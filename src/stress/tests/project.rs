@@ -1,11 +1,14 @@
 //! A user's crate in a folder of its own, and the commands that run in it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::{env, fs};
 
 use serde_json::Value;
 use tempfile::TempDir;
+
+/// The variable with which this program acts as `cargo-seedbed`.
+pub const AS_COMMAND: &str = "SEEDBED_AS_COMMAND";
 
 const MANIFEST: &str = r#"
 package = { name = "fixture", edition = "2024" }
@@ -30,6 +33,9 @@ impl Project {
         ["crate", "temporary"]
             .iter()
             .for_each(|it| fs::create_dir(project.0.path().join(it)).unwrap());
+        #[cfg(unix)]
+        std::os::unix::fs::symlink(env::current_exe().unwrap(), project.path("../cargo-seedbed"))
+            .unwrap();
         project.write("Cargo.toml", MANIFEST);
         project.write("lib.rs", include_str!("fixture/lib.rs"));
         project.write("custom.rs", include_str!("fixture/custom.rs"));
@@ -46,14 +52,14 @@ impl Project {
 
     /// The command for a `line` of the shell, in which cargo finds this build of `cargo-seedbed`.
     pub fn shell(&self, line: &str) -> Command {
-        let own = Path::new(env!("CARGO_BIN_EXE_cargo-seedbed")).parent().unwrap().to_owned();
+        let own = self.0.path().to_owned();
         let inherited = env::var_os("PATH").unwrap();
         let path = env::join_paths([own].into_iter().chain(env::split_paths(&inherited))).unwrap();
         let mut shell = Command::new("sh");
         shell.args(["-c", line]).current_dir(self.path("")).stdin(Stdio::null()).env_clear();
         shell.envs(env::vars().filter(|(name, _)| name == "HOME" || name.starts_with("RUSTUP_")));
         shell.env("CARGO_HOME", self.path("../cargo")).env("TMPDIR", self.path("../temporary"));
-        shell.env("PATH", path);
+        shell.env("PATH", path).env(AS_COMMAND, "1");
         shell
     }
 

@@ -4,8 +4,7 @@ use std::fs;
 
 use crate::project::Project;
 
-#[test]
-fn a_plain_test_needs_one_seed_and_keeps_its_attributes() {
+pub fn a_plain_test_needs_one_seed_and_keeps_its_attributes() {
     let project = Project::new();
     let parts = ["3 tests (1 ignored)", "plain_panic (1 seed)", "reads its standard input"];
     let ended = project.run("cargo seedbed test plain").expect(0, &parts);
@@ -22,8 +21,7 @@ fn a_plain_test_needs_one_seed_and_keeps_its_attributes() {
     assert_eq!(names("-q -- --skip panic --nocapture --skip sum"), ["plain_input"]);
 }
 
-#[test]
-fn a_test_has_its_folder_and_variables_and_changes_nothing() {
+pub fn a_test_has_its_folder_and_variables_and_changes_nothing() {
     let project = Project::new();
     let line =
         "OF_THE_USER='a b' cargo seedbed test --no-native --seeds 0..3 --json -- world custom";
@@ -33,8 +31,7 @@ fn a_test_has_its_folder_and_variables_and_changes_nothing() {
     assert_eq!(files.map(|it| project.path(it).exists()), [true, false, false, false, false]);
 }
 
-#[test]
-fn native_runs_tell_a_difference_from_a_flaky_test() {
+pub fn native_runs_tell_a_difference_from_a_flaky_test() {
     let project = Project::new();
     let ended = project.run("cargo seedbed test differs --json").expect(3, &["192.0.2.1:80"]);
     assert_eq!(ended.of_tests("/verdict"), ["difference"; 2]);
@@ -45,8 +42,7 @@ fn native_runs_tell_a_difference_from_a_flaky_test() {
     project.run("cargo seedbed test fails_once").expect(1, &parts);
 }
 
-#[test]
-fn random_bytes_get_all_seeds_and_the_same_result_on_any_number_of_cores() {
+pub fn random_bytes_get_all_seeds_and_the_same_result_on_any_number_of_cores() {
     let project = Project::new();
     let [one, three] = [1, 3].map(|jobs| {
         let line = format!(
@@ -59,8 +55,7 @@ fn random_bytes_get_all_seeds_and_the_same_result_on_any_number_of_cores() {
     assert_eq!(one, three);
 }
 
-#[test]
-fn a_test_that_never_ends_has_not_passed() {
+pub fn a_test_that_never_ends_has_not_passed() {
     let parts = ["NOT SIMULATED", "more than 5000 system calls (`--max-calls`)"];
     Project::new().run("cargo seedbed test never_ends --max-calls 5000").expect(3, &parts);
 }

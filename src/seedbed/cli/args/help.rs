@@ -23,7 +23,7 @@ struct Page {
 const COMMANDS: [Group; 5] = [
     ("Find bugs in a protocol", &["list", "check", "simulate", "new"]),
     ("Examine a failure", &["replay", "shrink", "explore", "export"]),
-    ("Test real systems", &["test", "crash", "judge", "workload"]),
+    ("Test real systems", &["test", "stress", "crash", "judge", "workload"]),
     ("Report on many scenarios", &["run", "merge", "bugs", "models", "cover", "reduce"]),
     (OTHER_COMMANDS, &[]),
 ];
