@@ -111,6 +111,10 @@ impl Native {
         })
     }
 
+    pub fn has_run(&self) -> bool {
+        self.passes + self.failures > 0 || self.is_cut
+    }
+
     pub fn always_fails(&self) -> bool {
         self.failures >= CHECKS && self.passes == 0
     }
@@ -121,9 +125,9 @@ impl Native {
         timeout: Timeout,
         goes_on: &dyn Fn(&Native, Duration) -> bool,
     ) -> Result<(), String> {
-        let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let begin = Instant::now();
         while !self.is_cut && !interrupted() && goes_on(self, begin.elapsed()) {
+            let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
             self.run(case, timeout)
                 .map_err(|error| format!("it can't be run natively: {error}"))?;
         }

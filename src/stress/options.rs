@@ -82,7 +82,7 @@ pub struct Shard {
 
 impl Shard {
     fn parse(text: &str) -> Result<Shard, String> {
-        match text.split_once('/').map(|(index, count)| (index.parse::<u16>(), count.parse())) {
+        match text.split_once('/').map(|(index, count)| (index.parse::<u16>(), count.parse::<u16>())) {
             Some((Ok(index), Ok(count))) if index < count => {
                 Ok(Shard { index: index.into(), count: count.into() })
             }

@@ -187,7 +187,7 @@ impl Report<'_> {
         let mut lines = outcome.notes.clone();
         if *status != Status::Reproduced
             && (*status > Status::NotSimulated
-                || native.passes > 0 && *status == Status::NotSimulated)
+                || native.has_run() && *status == Status::NotSimulated)
         {
             lines.push(native.to_string());
         }

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use seedbed_programs::harness::verdict::Verdict;
 use seedbed_support::in_order::in_order;
+use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
 use crate::options::SEEDS;
@@ -18,8 +19,8 @@ const SEEDS_MIN: u64 = 2;
 /// How seeds are run.
 #[derive(Clone, Copy)]
 pub struct Pace<'a> {
-    /// The number of runs at a time.
-    pub jobs: usize,
+    /// The number of runs at a time, which grows as the last other tests end.
+    pub jobs: &'a (dyn Fn() -> usize + Sync),
     /// When no further seed is started.
     pub deadline: Option<Instant>,
     /// What is told of each seed that has run.
@@ -56,11 +57,12 @@ impl Tally {
         };
         // A pool runs ahead of its results, and a further seed may take long.
         let mut seeds = seeds;
-        while !seeds.is_empty() && goes_on(self) && !seedbed_support::interrupt::interrupted() {
-            let batch = if pace.jobs == 1 { 1 } else { self.seeds().max(pace.jobs as u64) };
+        while !seeds.is_empty() && goes_on(self) && !interrupted() {
+            let jobs = (pace.jobs)();
+            let batch = if jobs == 1 { 1 } else { self.seeds().max(jobs as u64) };
             let count = batch.min(seeds.end - seeds.start);
             let run = |index| simulation.run_seed(seeds.start + index as u64);
-            in_order(pace.jobs, count as usize, &Progress::hidden(), run, |result| {
+            in_order(jobs, count as usize, &Progress::hidden(), run, |result| {
                 (pace.count_seed)();
                 match result {
                     Ok(trace) => self.add(trace),
@@ -72,7 +74,7 @@ impl Tally {
         }
     }
 
-    fn add(&mut self, mut trace: Trace) {
+    pub fn add(&mut self, mut trace: Trace) {
         self.outside_writes.append(&mut trace.outside_writes);
         self.preemptions += trace.run.preemptions.len();
         match &trace.verdict {

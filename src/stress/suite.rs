@@ -123,7 +123,9 @@ impl Suite {
             seeds.fetch_add(1, Relaxed);
             Some(shown.load(Relaxed)).filter(|count| *count > 0).inspect(|it| progress.at(*it));
         };
-        let pace = Pace { jobs: options.jobs() / workers, deadline: None, count_seed: &count_seed };
+        let unfinished = || self.cases.len() - tests.load(Relaxed) as usize;
+        let jobs = || options.jobs().div_ceil(unfinished().max(1));
+        let pace = Pace { jobs: &jobs, deadline: None, count_seed: &count_seed };
         let queue = Mutex::new(self.cases.iter().zip(&mut outcomes));
         let next = || queue.lock().expect("no thread panics with it").next();
         let work = || {

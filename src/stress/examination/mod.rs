@@ -2,6 +2,8 @@
 
 mod replays;
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use seedbed_programs::harness::shrink::{Budget, shrink};
@@ -27,8 +29,20 @@ const NATIVE_PART: u32 = 10;
 const NATIVE_TIME_MAX: Duration = Duration::from_secs(30);
 /// The fewest seeds that must all fail before the simulation is blamed, if time allows.
 const DIFFERENCE_SEEDS: u64 = 20;
-/// The most files outside its folders that a note on a test names.
+/// The most files that a note on a test names.
 const NAMED_FILES_MAX: usize = 5;
+const UNREPEATABLE: &str = "its failure does not repeat: a file of your machine may have changed";
+
+/// The number of `files`, and the first of their paths.
+fn named(files: &BTreeSet<PathBuf>) -> String {
+    let paths =
+        files.iter().take(NAMED_FILES_MAX).map(|it| traces::for_user(it).display().to_string());
+    format!(
+        "{} of your machine ({})",
+        counted(files.len(), "file"),
+        Vec::from_iter(paths).join(", ")
+    )
+}
 
 struct Examination<'a> {
     simulation: &'a Simulation,
@@ -43,7 +57,7 @@ pub fn examine(case: &Case, traces: &[&Saved], options: &Options, pace: Pace<'_>
     let (begin, mut outcome) = (Instant::now(), Outcome::new(case.id.clone()));
     let result = Simulation::new(case, options.limits).and_then(|simulation| {
         // Runs that share a file must take turns.
-        let jobs = if simulation.baseline.outside_writes.is_empty() { pace.jobs } else { 1 };
+        let jobs = if simulation.baseline.outside_writes.is_empty() { pace.jobs } else { &|| 1 };
         let (simulation, pace) = (&simulation, Pace { jobs, ..pace });
         let mut examination =
             Examination { simulation, options, pace, begin, outcome: &mut outcome };
@@ -86,7 +100,14 @@ impl Examination<'_> {
             self.pace.deadline = budget.map(|budget| Instant::now() + budget);
         }
         if !simulation.needs_one_seed() && !self.outcome.native.always_fails() {
-            self.outcome.tally.run(simulation, seeds, self.pace);
+            let (tally, first) = (&mut self.outcome.tally, self.options.seeds().start);
+            tally.run(simulation, seeds, self.pace);
+            if tally.failures == 0
+                && let Some(failure) =
+                    simulation.failure_of_coverage(first + tally.seeds().saturating_sub(1))
+            {
+                tally.add(failure);
+            }
         }
         match self.outcome.tally.first_failure.take() {
             Some(failure) => self.judge_failure(failure),
@@ -124,9 +145,11 @@ impl Examination<'_> {
         if self.simulation.passing().is_none() {
             timeout.time = budget;
         }
-        // Sleeps take real time there.
+        // There, sleeps take real time, and a run would find the files of the one before.
+        let run = &self.simulation.baseline.run;
         if !self.options.no_native
-            && Duration::from_micros(self.simulation.baseline.run.end) < budget
+            && Duration::from_micros(run.end) < budget
+            && run.changes.is_empty()
         {
             native.search(case, timeout, budget)?;
         }
@@ -167,7 +190,7 @@ impl Examination<'_> {
             simulation,
             &(),
             trace,
-            Budget { steps: SHRINKING_CALLS, jobs: self.pace.jobs, progress },
+            Budget { steps: SHRINKING_CALLS, jobs: (self.pace.jobs)(), progress },
         )?;
         let repeats = simulation.repeat(trace) != Ok(false);
         self.check_natively(trace)?;
@@ -177,14 +200,13 @@ impl Examination<'_> {
             _ if !repeats => Status::FlakyNotRepeated,
             _ if self.has_passing_seed() => Status::Flaky,
             _ if interrupted() => Status::Interrupted,
+            (0, 0) if native.has_run() => Status::NotSimulated,
             (0, _) => Status::Broken,
             (_, 0) => Status::Difference,
             _ => Status::Flaky,
         };
         if !repeats {
-            return Err(
-                "its failure does not repeat: a file of your machine may have changed".to_owned()
-            );
+            return Err(UNREPEATABLE.to_owned());
         }
         failure.path = Some(traces::save(&simulation.case, trace, None)?);
         match self.outcome.status {
@@ -197,17 +219,20 @@ impl Examination<'_> {
 
     /// Notes what the user should know of a test with any verdict.
     fn add_notes(&mut self) {
-        let (simulation, Outcome { tally, notes, status, .. }) =
+        let (simulation, Outcome { tally, native, notes, status, .. }) =
             (self.simulation, &mut *self.outcome);
         let baseline = &simulation.baseline;
         tally.outside_writes.extend(baseline.outside_writes.iter().cloned());
-        if let count @ 1.. = tally.outside_writes.len() {
-            let named = tally.outside_writes.iter().take(NAMED_FILES_MAX);
-            let named = Vec::from_iter(named.map(|path| path.to_string_lossy())).join(", ");
-            let files = counted(count, "file");
+        notes.extend(tally.gap.take().filter(|_| !interrupted()));
+        if !tally.outside_writes.is_empty() {
             notes.push(format!(
-                "it has written {files} of your machine, which its runs share: {named}"
+                "it has written {}, which its runs share",
+                named(&tally.outside_writes)
             ));
+        }
+        if native.has_run() && !baseline.run.changes.is_empty() {
+            notes
+                .push(format!("its native runs may have changed {}", named(&baseline.run.changes)));
         }
         if baseline.run.usage.has_read_input {
             notes.push("it reads its standard input, which is empty".to_owned());

@@ -8,14 +8,14 @@ use seedbed_programs::harness::test::Test;
 use seedbed_programs::harness::verdict::Verdict;
 use seedbed_support::output::unwritable;
 
-use super::Examination;
+use super::{Examination, UNREPEATABLE};
 use crate::outcome::{Failure, Status};
 use crate::simulation::{Simulation, Trace};
 use crate::traces::{self, Saved};
 
 impl Examination<'_> {
     fn replayer(&self) -> Replayer<'_, Simulation> {
-        Replayer { test: self.simulation, programs: &(), jobs: self.pace.jobs }
+        Replayer { test: self.simulation, programs: &(), jobs: (self.pace.jobs)() }
     }
 
     /// The run of the plan of `saved` that fails, under its own schedule or another one.
@@ -58,7 +58,9 @@ impl Examination<'_> {
 
     /// Gives a replayed `failure` its stacks, and the files that the options ask for.
     fn complete(&self, failure: &mut Failure) -> Result<(), String> {
-        self.simulation.repeat(&mut failure.trace)?;
+        if !self.simulation.repeat(&mut failure.trace)? {
+            return Err(UNREPEATABLE.to_owned());
+        }
         if self.options.keep && self.options.replay.is_some() {
             self.keep(failure)?;
         }

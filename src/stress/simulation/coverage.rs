@@ -20,6 +20,8 @@ pub struct Covered {
     coverage: Coverage,
     /// Whether a limit has kept the runs from following all code.
     pub is_partial: bool,
+    /// The plans of this stage's runs that have failed.
+    pub failing: Vec<Plan>,
 }
 
 impl Covered {
@@ -34,7 +36,12 @@ impl Covered {
 
     fn new(coverage: Coverage, busy_loops: &[Site], is_cut: bool) -> Covered {
         let points = PreemptionPoints::of(&coverage, busy_loops);
-        Covered { points, is_partial: is_cut || coverage.is_exhausted(), coverage }
+        Covered {
+            points,
+            is_partial: is_cut || coverage.is_exhausted(),
+            coverage,
+            failing: Vec::new(),
+        }
     }
 
     pub fn plan(&self, seed: u64) -> Plan {
@@ -50,7 +57,7 @@ impl Covered {
     ) -> Result<Covered, String> {
         let (mut coverage, mut busy_loops) =
             (self.coverage.clone(), self.points.busy_loops.clone());
-        let (mut calls, mut is_cut) = (0, self.is_partial);
+        let (mut calls, mut is_cut, mut failing) = (0, self.is_partial, Vec::new());
         for seed in ALL_STAGES[stage].covered.clone() {
             let plan = match stages::only_preemption(&self.points, seed) {
                 None if stage > 0 => Plan { busy_loops, ..self.plan(seed) },
@@ -59,6 +66,7 @@ impl Covered {
             let mut machine = machine();
             machine.coverage = Some(&coverage);
             let record = machine.run(&plan)?;
+            failing.extend(matches!(record.stop, Some(Stop::Violated(_))).then_some(plan));
             (coverage, busy_loops) =
                 (record.coverage.expect("the run has one"), record.plan.busy_loops);
             calls += record.run.usage.calls;
@@ -70,6 +78,6 @@ impl Covered {
                 break;
             }
         }
-        Ok(Covered::new(coverage, &busy_loops, is_cut))
+        Ok(Covered { failing, ..Covered::new(coverage, &busy_loops, is_cut) })
     }
 }

@@ -102,19 +102,19 @@ impl<'a> Machine<'a> {
         record.map_err(|error| format!("the supervisor can't be started: {error}"))?
     }
 
-    /// Loads the test, whose private files are in `root`.
-    fn start(
-        &self,
-        tracer: &Tracer,
-        plan: &Plan,
-        root: &Path,
-        devices: Devices,
-    ) -> io::Result<LocalProcess> {
-        let (invocation, memory) = (&self.case.invocation, root.join("shm"));
+    /// The namespace of a run whose private files are in `root`.
+    fn namespace(&self, root: &Path) -> io::Result<Namespace> {
+        let (memory, folders) = (root.join("shm"), &self.case.private_folders);
         fs::create_dir(&memory)?;
         set_mode(root, 0o711).and_then(|()| set_mode(&memory, 0o1777))?;
-        let namespace = Namespace::new("localhost", vec![Mount::new("/dev/shm", memory)])
-            .with_overlays(root, &self.case.private_folders)?;
+        // The mount would hide a checkout that is in memory.
+        let is_free = !folders.iter().any(|folder| folder.starts_with("/dev/shm"));
+        let mounts = Vec::from_iter(is_free.then(|| Mount::new("/dev/shm", memory)));
+        Namespace::new("localhost", mounts).with_overlays(root, folders)
+    }
+
+    fn start(&self, tracer: &Tracer, plan: &Plan, devices: Devices) -> io::Result<LocalProcess> {
+        let invocation = &self.case.invocation;
         let mut launch = Launch::new(&invocation.program, &invocation.folder);
         launch.arguments.clone_from(&invocation.arguments);
         launch.environment.clone_from(&invocation.environment);
@@ -124,9 +124,8 @@ impl<'a> Machine<'a> {
         // Some generators of random numbers are seeded from a clock.
         let time_of_day = Random::new(plan.seed, "clock").below(DAY * NANOSECONDS).cast_signed();
         let boot = Boot { time: -time_of_day - (DAY * NANOSECONDS).cast_signed(), id: 0 };
-        let (namespace, calls_max) = (Some(namespace), Some(self.limits.max_calls));
-        let mut process =
-            tracer.spawn_with(&launch, Devices { namespace, boot, calls_max, ..devices })?;
+        let calls_max = Some(self.limits.max_calls);
+        let mut process = tracer.spawn_with(&launch, Devices { boot, calls_max, ..devices })?;
         process.set_clock_offset(self.date + time_of_day);
         process.end_input();
         plan.preemptions.iter().for_each(|it| process.preempt_later(it.preemption.clone()));
@@ -139,13 +138,15 @@ impl<'a> Machine<'a> {
         let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), plan.seed);
         let (outside, cores) =
             (OutsideFiles::new(root.path()), self.core_files.clone().map(CoreFiles::new));
+        let namespace = self.namespace(root.path()).map_err(cannot_start)?;
         let devices = Devices {
+            namespace: Some(namespace.clone()),
             interface: Some(interface.clone()),
             outside: Some(outside.clone()),
             core_files: cores.clone(),
             ..Devices::default()
         };
-        let mut process = self.start(tracer, &plan, root.path(), devices).map_err(cannot_start)?;
+        let mut process = self.start(tracer, &plan, devices).map_err(cannot_start)?;
         if self.takes_stacks {
             tracer.record_stacks();
         }
@@ -165,6 +166,8 @@ impl<'a> Machine<'a> {
             run.stacks.threads = threads.map(|(node, thread)| Waiter::new(node, thread)).collect();
         }
         drop(process);
+        let folders = self.case.private_folders.iter().filter(|it| it.parent().is_some());
+        run.changes.extend(folders.flat_map(|folder| namespace.changes_in(folder)));
         let outside = Outside::of(&outside);
         let mut stop = match &ending.failure {
             Some(failure) => stop_at(failure),
@@ -189,7 +192,8 @@ impl<'a> Machine<'a> {
 
     /// What it says about a test that `run` was given up, while it `has_timer` or not.
     fn stop_at_hang(&self, run: &Run, has_timer: bool) -> Stop {
-        let reason = match self.passing {
+        // A test that sleeps for hours may well sleep for weeks.
+        let reason = match self.passing.filter(|it| it.end < HANG_TIME || self.is_overdue(run)) {
             _ if !has_timer => "it hangs: all threads wait, and none has a timeout".to_owned(),
             Some(passing) => format!(
                 "it hangs: it has not ended at {} of simulated time, and a passing run ends at {}",

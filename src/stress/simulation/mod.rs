@@ -128,6 +128,16 @@ impl Simulation {
         Ok(self.covered[stage].get_or_init(cover).as_ref()?)
     }
 
+    /// The first failure of the coverage runs that `seed` needs, if it repeats without coverage.
+    pub fn failure_of_coverage(&self, seed: u64) -> Option<Trace> {
+        let stages = self.covered[..=stages::of_seed(seed)].iter().filter_map(OnceLock::get);
+        let plans = stages.flatten().flat_map(|covered| &covered.failing);
+        let failure = plans
+            .flat_map(|plan| Trace::record(self, &(), plan))
+            .find(|it| it.property().is_some())?;
+        Some(Trace { from: format!("coverage run {}", failure.plan.seed), ..failure })
+    }
+
     pub fn run_seed(&self, seed: u64) -> Result<Trace, String> {
         if seed == 0 {
             let Trace { from, verdict, plan, run, outside_writes, .. } = &self.baseline;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use seedbed_programs::harness::plan::{self, Period};
 use seedbed_programs::harness::preemptions::PlannedPreemption;
@@ -62,6 +63,9 @@ pub struct Run {
     /// What the supervisor has denied the test shortly before its end.
     #[serde(skip)]
     pub denied: Vec<Denied>,
+    /// The files in the user's folders that a native run would leave changed.
+    #[serde(skip)]
+    pub changes: BTreeSet<PathBuf>,
     /// The first other machine to which the test has sent a packet, in vain.
     #[serde(skip)]
     pub unreachable: Option<SocketAddr>,

@@ -19,6 +19,10 @@ pub fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
     stress("echo >../log; echo >own").expect(0, &["has written 1 file of your machine", "/log"]);
     assert!(!project.path("own").exists());
     stress("echo >>../count; test $(wc -l <../count) = 1").expect(3, &["an earlier run has left"]);
+    let changes = "its native runs may have changed 2 files of your machine (custom.rs, own)";
+    project
+        .run("cargo seedbed stress -- sh -c 'rm custom.rs; mkdir own; exit 1'")
+        .expect(1, &[changes]);
 }
 
 pub fn shards_divide_the_seeds() {

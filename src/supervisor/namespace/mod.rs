@@ -268,6 +268,24 @@ impl Namespace {
         self.report_file.as_ref().is_some_and(|file| file.seems_buffered.get())
     }
 
+    /// The paths in `folder`, which is in an overlay, that the machine has added, removed or opened
+    /// for a change. A new directory stands for all that is in it.
+    pub fn changes_in(&self, folder: &Path) -> BTreeSet<PathBuf> {
+        let Some(private) = &self.private else { return BTreeSet::new() };
+        let own = |shown: &Path| private.directory.join(shown.strip_prefix("/").unwrap_or(shown));
+        let (copied, mut changes) = (private.copied.borrow(), BTreeSet::new());
+        let known = copied.iter().map(PathBuf::as_path).filter(|it| it.starts_with(folder));
+        for shown in known.chain([folder]) {
+            let Ok(entries) = own(shown).read_dir() else {
+                changes.extend((shown != folder).then(|| shown.to_owned()));
+                continue;
+            };
+            let paths = entries.flatten().map(|entry| shown.join(entry.file_name()));
+            changes.extend(paths.filter(|path| !copied.contains(path)));
+        }
+        changes
+    }
+
     /// Looks at which private files exist, after something other than a program has changed them.
     fn take_inventory(&self) {
         self.private.iter().for_each(|it| it.inodes.borrow_mut().take_inventory(&it.directory));
