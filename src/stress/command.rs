@@ -53,7 +53,7 @@ pub fn run(Stress { command, options }: &Stress, words: &[String]) -> Result<u8,
         id: Id { binary: quoted(command), name: None },
         harness: Harness::Other,
         private_folders: checkout.into_iter().chain([folder]).map(Path::to_owned).collect(),
-        regressions: options.regressions.clone().unwrap_or_else(default_corpus).join(SUBFOLDER),
+        regressions: options.regressions.clone().unwrap_or(default_corpus().join(SUBFOLDER)),
         failures: FAILURES.into(),
         invocation,
     };

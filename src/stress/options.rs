@@ -45,7 +45,7 @@ pub struct Options {
     /// Keeps the failure of each flaky test as a regression trace, which later runs replay first
     #[arg(long, help_heading = "Failures")]
     pub keep: bool,
-    /// The folder of the regression traces. The default is reports/regressions
+    /// The folder of the regression traces. The default is in reports/regressions
     #[arg(long, value_name = "FOLDER", help_heading = "Failures")]
     pub regressions: Option<PathBuf>,
     #[command(flatten)]
@@ -82,7 +82,10 @@ pub struct Shard {
 
 impl Shard {
     fn parse(text: &str) -> Result<Shard, String> {
-        match text.split_once('/').map(|(index, count)| (index.parse::<u16>(), count.parse::<u16>())) {
+        match text
+            .split_once('/')
+            .map(|(index, count)| (index.parse::<u16>(), count.parse::<u16>()))
+        {
             Some((Ok(index), Ok(count))) if index < count => {
                 Ok(Shard { index: index.into(), count: count.into() })
             }

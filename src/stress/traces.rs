@@ -11,6 +11,7 @@ use seedbed_programs::harness::local_paths::{with_local_paths, without_local_pat
 use seedbed_programs::harness::regressions::{damaged, files};
 use seedbed_programs::harness::share::Share;
 use seedbed_programs::harness::store::{Format, write};
+use seedbed_support::corpus::is_trace;
 use seedbed_support::digest::digest_of;
 use serde::Deserialize;
 use serde_json::json;
@@ -45,11 +46,13 @@ impl Saved {
     }
 }
 
-/// The regression traces in `folders`. Any other file whose name ends in `.json` is an error.
+/// The regression traces in `folders`. A JSON file that is no trace of any kind is an error.
 pub fn regressions(folders: &BTreeSet<PathBuf>) -> Result<Vec<Saved>, String> {
     let is_json = |path: &Path| path.extension().is_some_and(|it| it.eq_ignore_ascii_case("json"));
     let all = folders.iter().flat_map(|folder| files(folder));
-    let traces = all.filter(|path| is_json(path) || !path.is_file() || FORMAT.read(path).is_some());
+    let traces = all.filter(|path| {
+        is_json(path) && !is_trace(path) || !path.is_file() || FORMAT.read(path).is_some()
+    });
     traces.map(|path| Saved::read(&path).map_err(|wrong| damaged(&path, &wrong))).collect()
 }
 

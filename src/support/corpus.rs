@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::sorting::CompactSort;
+use crate::text::without_bom;
 
 /// What to do with a regression trace that can't be read.
 pub const RESTORE: &str = "restore it from version control, or delete it";
@@ -11,6 +12,24 @@ pub const RESTORE: &str = "restore it from version control, or delete it";
 /// The folder of the regression traces, below the folder of a package.
 pub fn default_corpus() -> PathBuf {
     Path::new("reports").join("regressions")
+}
+
+/// Whether the file at `path` is a JSON object with one of these `keys`.
+fn has_any_key(path: &Path, keys: &[&str]) -> bool {
+    // A pipe can be read only once, and might never end.
+    let text = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
+    let json = without_bom(&text.unwrap_or_default()).parse::<serde_json::Value>();
+    json.is_ok_and(|json| keys.iter().any(|key| json.get(key).is_some()))
+}
+
+/// Whether a file is the trace of supervised programs, which no scenario replays.
+pub fn is_of_program(path: &Path) -> bool {
+    has_any_key(path, &["cluster_trace_version", "program_trace_version", "test_trace_version"])
+}
+
+/// Whether a file is the trace of any kind of test.
+pub fn is_trace(path: &Path) -> bool {
+    is_of_program(path) || has_any_key(path, &["scenario"])
 }
 
 /// What a folder and its subfolders contain.

@@ -2,10 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use seedbed_support::corpus::RESTORE;
+use seedbed_support::corpus::{RESTORE, is_trace};
 use seedbed_support::interrupt::interrupted;
-use seedbed_support::text::without_bom;
-use serde_json::Value;
 
 use super::options::TestOptions;
 use super::ownership::{Claim, Owner};
@@ -13,14 +11,9 @@ use crate::harness::front_end::FrontEnd;
 use crate::harness::regressions::{self, Doubt, Misfit, Replayed, damaged};
 use crate::harness::replays::{Entry, Outcome, Replays};
 use crate::harness::schedules::Replayer;
-use crate::harness::store::{Saved, Store};
+use crate::harness::store::Saved;
 use crate::harness::test::Trace;
 use crate::harness::verdict::{Skip, Verdict};
-use crate::{maelstrom, servers};
-
-/// The fields of which the trace of any kind of test has one.
-const KEYS_OF_TRACES: [&str; 3] =
-    ["scenario", servers::Test::FORMAT.key, maelstrom::Test::FORMAT.key];
 
 /// Why a trace without evidence is vacuous.
 const TESTS_NOTHING: &str = "its calls no longer succeed, so it tests nothing. If that is right, \
@@ -28,7 +21,7 @@ const TESTS_NOTHING: &str = "its calls no longer succeed, so it tests nothing. I
 
 /// The regression traces of a test.
 pub struct Folder {
-    /// Whether `--regressions` names the folder.
+    /// Whether `--regressions` names a folder outside the default one.
     is_named: bool,
     /// Where new traces go. Each JSON file there must be a trace.
     pub destination: PathBuf,
@@ -51,8 +44,10 @@ impl Folder {
             return Err(format!("`--regressions`: there is no folder {}", path.display()));
         }
         let files = regressions::files(&path);
+        let real = path.canonicalize().ok().zip(test.default_folder().canonicalize().ok());
+        let is_default = real.is_some_and(|(path, default)| path.starts_with(default));
         let destination = if is_named { path } else { path.join(T::SUBFOLDER) };
-        Ok(Folder { is_named, destination, files })
+        Ok(Folder { is_named: is_named && !is_default, destination, files })
     }
 
     /// Replays the traces of the test. Fails if a file is damaged, or outdated by an edit.
@@ -77,11 +72,8 @@ impl Folder {
         if !is_json && path.exists() && !path.is_dir() {
             return Ok(None);
         }
-        // A pipe might never end.
-        let text = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
-        let json: Option<Value> = text.and_then(|it| serde_json::from_str(without_bom(&it)).ok());
         let wrong = "can't be read as a trace";
-        if json.is_some_and(|json| KEYS_OF_TRACES.iter().any(|key| json.get(key).is_some())) {
+        if is_trace(path) {
             Ok(Some(Outcome::OfOtherTest))
         } else if path.starts_with(&self.destination) || self.destination.starts_with(path) {
             Err(damaged(path, wrong))

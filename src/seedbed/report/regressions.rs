@@ -18,7 +18,7 @@ pub(crate) use seedbed_libtest::package::default_corpus as default_folder;
 
 use std::path::Path;
 
-use seedbed_support::corpus::RESTORE;
+use seedbed_support::corpus::{RESTORE, is_of_program};
 use seedbed_support::spelling::closest;
 
 use crate::run::clockless::WITHOUT_CLOCKS;
@@ -97,10 +97,11 @@ pub struct Regressed {
     pub next: String,
 }
 
-/// Whether a file of the corpus belongs to a protocol that has no scenario in the list.
+/// Whether a file of the corpus belongs to programs, or to a protocol that the list lacks.
 #[doc(hidden)]
 pub fn is_of_others(catalogue: &[AnyScenario], path: &Path) -> bool {
-    Trace::read(path).is_ok_and(|file| !has_protocol_of(catalogue, &file))
+    Trace::read(path)
+        .map_or_else(|_| is_of_program(path), |file| !has_protocol_of(catalogue, &file))
 }
 
 /// Whether a list has a scenario of the protocol that a trace names.
@@ -141,11 +142,13 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
 }
 
 /// Replays every `*.json` of a folder and its subfolders, and returns the names of the scenarios.
+/// The traces of programs and clusters are left to their own tests.
 ///
 /// # Panics
 /// If a file fails its test: this function is for tests.
 pub fn test_folder(catalogue: &[AnyScenario], folder: &Path) -> Vec<String> {
-    let replayed = files(folder).into_iter().map(|path| replay_file(catalogue, &path));
+    let own = files(folder).into_iter().filter(|path| !is_of_program(path));
+    let replayed = own.map(|path| replay_file(catalogue, &path));
     let (names, failed): (Vec<_>, Vec<_>) = replayed.partition(Result::is_ok);
     let failed: Vec<_> =
         failed.into_iter().filter_map(Result::err).map(|e| e.to_string()).collect();

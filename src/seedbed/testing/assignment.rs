@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use seedbed_support::text::without_bom;
+use seedbed_support::corpus::is_of_program;
 
 use crate::report::regressions;
 use crate::scenario::AnyScenario;
@@ -95,14 +95,4 @@ fn with_accepted_omissions(scenario: &AnyScenario, mut file: Trace) -> Option<Tr
 
 pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
     same_file::is_same_file(one, other).unwrap_or(false)
-}
-
-/// Whether a file is the trace of supervised programs, which no scenario replays.
-pub(super) fn is_of_program(path: &Path) -> bool {
-    const KEYS: [&str; 3] =
-        ["cluster_trace_version", "program_trace_version", "test_trace_version"];
-    // A pipe can be read only once.
-    let text = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten();
-    let json = serde_json::from_str::<serde_json::Value>(without_bom(&text.unwrap_or_default()));
-    json.is_ok_and(|json| KEYS.iter().any(|key| json.get(key).is_some()))
 }

@@ -17,6 +17,7 @@ use seedbed_libtest::manifest::{self, Manifest};
 use seedbed_libtest::ownership::{Ownership, TestName};
 use seedbed_libtest::package;
 use seedbed_support::corpus;
+use seedbed_support::corpus::is_of_program;
 use seedbed_support::text::without_bom;
 
 use crate::report::regressions;
@@ -24,7 +25,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
 
-use super::assignment::{is_of_program, is_same_file};
+use super::assignment::is_same_file;
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::{other_programs, requested, test_state};

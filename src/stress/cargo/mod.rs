@@ -41,8 +41,7 @@ fn binary_of(
         regressions: options
             .regressions
             .clone()
-            .unwrap_or(package.join(default_corpus()))
-            .join(SUBFOLDER),
+            .unwrap_or(package.join(default_corpus()).join(SUBFOLDER)),
         failures: target.map_or(workspace.join(FAILURES), |target| target.join("seedbed")),
         invocation,
     })

@@ -26,6 +26,10 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     project
         .run(&format!("FIXED=1 {only_seed_0}"))
         .expect(0, &["1 trace, 1 seed", "may miss its bug"]);
+    project.write("reports/regressions/other.json", r#"{"program_trace_version": 5}"#);
+    for folder in ["reports/regressions", "reports/regressions/tests"] {
+        project.run(&format!("{only_seed_0} --regressions {folder}")).expect(1, &["REPRODUCED"]);
+    }
     project.write("lib.rs", "#[test] fn other() {}");
     project.run("cargo seedbed test --no-native --seeds 0").expect(0, &[kept, "is not replayed"]);
     project.write(kept, &text[..text.len() / 2]);

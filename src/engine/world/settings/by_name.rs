@@ -124,7 +124,7 @@ impl Settings {
 }
 
 fn bad_value(name: &str, value: &str, reason: String) -> BadParam {
-    BadParam::Value { key: shown_name(name).to_owned(), value: value.to_owned(), reason }
+    BadParam::Value { key: name.to_owned(), value: value.to_owned(), reason }
 }
 
 impl fmt::Display for Settings {
