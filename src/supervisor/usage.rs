@@ -3,7 +3,8 @@
 /// The work of a program, and the things in it that a seed decides.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// The system calls that the scheduler has counted.
+    /// The system calls that the scheduler has counted. An iteration of a busy loop costs as much,
+    /// and counts as one.
     pub calls: u64,
     /// The threads that have been started in all processes, without the first one.
     pub further_threads: u32,

@@ -106,6 +106,7 @@ impl Kernel {
     /// Counts that the thread `id` passes `address`. Returns whether that ends its time slice.
     pub(super) fn count_iteration(&mut self, id: Id, address: u64) -> Result<bool> {
         let Some(&index) = self.busy_loops.indices.get(&address) else { return Ok(false) };
+        self.count_usage();
         let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
         let iteration = self.scheduler.count_iteration(thread, self.clock.now());
         if iteration == Iteration::EndsSlice && thread.busy_loop.is_none() {

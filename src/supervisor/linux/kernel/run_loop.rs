@@ -195,8 +195,8 @@ impl Kernel {
         Ok(false)
     }
 
-    /// Counts an observed system call, and ends the program if that is one too many.
-    fn count_usage(&mut self) {
+    /// Counts a system call or the like, and ends the program if that is one too many.
+    pub(super) fn count_usage(&mut self) {
         self.usage.calls += 1;
         self.usage.has_timer |= !self.timers.is_empty();
         if let Some(most) = self.devices.calls_max.filter(|most| self.usage.calls > *most) {
