@@ -4,7 +4,9 @@ use crate::project::Project;
 
 pub fn preemptions_reach_a_program_that_a_shell_forks_and_executes() {
     let project = Project::new();
-    project.run("rustc --edition 2024 --test -g lib.rs -o test").expect(0, &[]);
+    project
+        .run("CARGO_MANIFEST_DIR=. rustc --edition 2024 --test -g lib.rs -o test")
+        .expect(0, &[]);
     let line = "cargo seedbed stress --seeds 0..3000 -- sh -c './test race_loses; exit $?'";
     let parts = ["an update is lost", "lib::increment"];
     let found = project.run(line).expect(1, &parts);
