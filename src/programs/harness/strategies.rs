@@ -39,7 +39,10 @@ pub struct SyncPoints {
 /// The crate, the package or else the file whose code synchronises at `site`; `None` if that is
 /// only a language's runtime.
 fn owner(site: &Site) -> Option<&str> {
+    /// The function of the standard library into which rustc inlines the closure of a thread.
+    const THREAD_BODY: &str = "::__rust_begin_short_backtrace";
     let function = match site.is_in_runtime() {
+        _ if site.function.as_ref().is_some_and(|it| it.contains(THREAD_BODY)) => &site.file,
         true => site.callers.first()?,
         false => site.function.as_ref().unwrap_or(&site.file),
     };
@@ -185,5 +188,23 @@ impl SyncPoints {
             all.extend(passes.map(|skips| Preemption::new(Some(point.site.clone()), skips, 0)));
         }
         all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_inlined_closure_of_a_thread_belongs_to_the_program() {
+        let site = |function: &str| -> Site {
+            let json = serde_json::json!({
+                "address": 0, "code": 0, "file": "test", "offset": 0, "function": function,
+                "kind": "atomic",
+            });
+            serde_json::from_value(json).unwrap()
+        };
+        assert_eq!(owner(&site("std::sys::backtrace::__rust_begin_short_backtrace")), Some("test"));
+        assert_eq!(owner(&site("std::thread::park")), None);
     }
 }
