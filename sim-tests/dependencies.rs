@@ -68,6 +68,13 @@ fn the_test_of_a_service_gets_neither_the_engine_nor_the_judges() {
 }
 
 #[test]
+fn cargo_seedbed_gets_neither_the_engine_nor_the_judges() {
+    let all = packages(&["--package", "cargo-seedbed"]);
+    assert!(all.contains("seedbed-supervisor"));
+    assert!(!all.contains("seedbed-engine") && !all.contains("seedbed-judge"), "{all:?}");
+}
+
+#[test]
 fn the_quickstart_builds_only_its_protocols() {
     let built = packages(&["-p", "quickstart"]);
     let mut added = Vec::from_iter(built.difference(&packages(&["-p", "seedbed"])).cloned());
