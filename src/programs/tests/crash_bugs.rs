@@ -42,7 +42,7 @@ const SERVER_BUGS: [ServerBug; 15] = [
         confirmation: Some("beanstalkd.py torn-job"),
     },
     ServerBug {
-        test: "beanstalkd --set size=10485760 --nemesis disk-error",
+        test: "beanstalkd --set size=10485760 --faults disk-error",
         symptom: "Lost elements",
         control: None,
         confirmation: Some("beanstalkd.py disk-error"),
@@ -55,9 +55,9 @@ const SERVER_BUGS: [ServerBug; 15] = [
     },
     ServerBug {
         test: "etcd-single --set program=etcd-3.4.16 --set spared-points=first-boot \
-               --nemesis power-loss",
+               --faults power-loss",
         symptom: "Lost elements",
-        control: Some("etcd-single --set spared-points=first-boot --nemesis power-loss"),
+        control: Some("etcd-single --set spared-points=first-boot --faults power-loss"),
         confirmation: None,
     },
     ServerBug {
@@ -67,7 +67,7 @@ const SERVER_BUGS: [ServerBug; 15] = [
         confirmation: Some("zookeeper_single.py"),
     },
     ServerBug {
-        test: "zookeeper-single --nemesis power-loss",
+        test: "zookeeper-single --faults power-loss",
         symptom: "No snapshot found, but there are log entries",
         control: None,
         confirmation: None,
@@ -81,7 +81,7 @@ const SERVER_BUGS: [ServerBug; 15] = [
     ServerBug {
         test: "ovsdb-write-error",
         symptom: "error reading record",
-        control: Some("ovsdb-write-error --nemesis crash"),
+        control: Some("ovsdb-write-error --faults crash"),
         confirmation: Some("ovsdb_write_error.py"),
     },
     ServerBug {
@@ -93,7 +93,7 @@ const SERVER_BUGS: [ServerBug; 15] = [
     ServerBug {
         test: "nats-disk-full --seeds 8..40",
         symptom: "stream not found",
-        control: Some("nats-disk-full --nemesis crash"),
+        control: Some("nats-disk-full --faults crash"),
         confirmation: Some("nats_disk_full.py"),
     },
     ServerBug {
@@ -113,7 +113,7 @@ const SERVER_BUGS: [ServerBug; 15] = [
     ServerBug {
         test: "mosquitto-save --set spared-points=sync",
         symptom: "at write mosquitto.db.new",
-        control: Some("mosquitto-save --nemesis crash,power-loss"),
+        control: Some("mosquitto-save --faults crash,power-loss"),
         confirmation: Some("mosquitto_save.py"),
     },
 ];
