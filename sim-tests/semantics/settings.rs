@@ -121,6 +121,10 @@ fn power_losses_are_stored_as_lost_saves() {
         assert_eq!([settings.get(name), params.get(name)], [Some(1.into()), Some(1.into())]);
         assert!(settings.to_string().ends_with("crashes=1 power_losses=1"), "{settings}");
         assert_eq!(serde_json::json!(settings)["lost_saves"], 1);
+        for value in ["many", "4000000000"] {
+            let refusal = settings.set(&format!("{name}={value}")).expect_err(value).to_string();
+            assert!(refusal.contains(&format!("value for `{name}`")), "{refusal}");
+        }
         is_vain(toys(quiet(1), idle, listen), &[&format!("{name}=1")]);
     }
 }

@@ -41,7 +41,8 @@ impl Settings {
     pub fn set_among(&mut self, assignment: &str, mut known: Vec<&str>) -> Result<(), BadParam> {
         let (_, value) =
             assignment.split_once('=').ok_or_else(|| BadParam::Form(assignment.to_owned()))?;
-        let mut name = setting_name(assignment);
+        let given = setting_name(assignment);
+        let mut name = given;
         // A scenario's own fault may have the shown name of a setting, and then keeps it.
         if !known.contains(&name) {
             name = known.iter().copied().find(|it| shown_name(it) == name).unwrap_or(name);
@@ -51,12 +52,15 @@ impl Settings {
             known.compact_sort();
             return Err(BadParam::Unknown(name.to_owned(), hint(name, "parameters", known)));
         }
-        if SettingRow::named(name).is_none() {
-            u32::parse(value).map_err(|reason| bad_value(name, value, reason))?;
-        }
+        let refusal = |reason| bad_value(given, value, reason);
         let mut changed = self.clone();
-        changed.assign(name, value)?;
-        changed.validate().map_err(|reason| bad_value(name, value, reason))?;
+        if let Some(row) = SettingRow::named(name) {
+            row.assign(&mut changed, value).map_err(refusal)?;
+        } else {
+            u32::parse(value).map_err(refusal)?;
+            changed.assign(name, value)?;
+        }
+        changed.validate().map_err(refusal)?;
         *self = changed;
         Ok(())
     }
