@@ -9,7 +9,7 @@ const INITDB: &str =
 /// A crash can leave the lock file empty, and PostgreSQL then refuses to start.
 const START: &str = "rm -f data/postmaster.pid
 exec /usr/lib/postgresql/15/bin/postgres -D data -h '*' -k '' --hba_file={folder}/hba.conf \
-    --shared_buffers=1MB --dynamic_shared_memory_type=sysv --recovery_init_sync_method=syncfs";
+    --shared_buffers=1MB --recovery_init_sync_method=syncfs";
 
 pub fn postgres() -> Server {
     Server::new(["db"], Program::command("sh unprivileged.sh sh start.sh"))

@@ -266,3 +266,14 @@ fn no_variable_replaces_fixed_seeds() {
 fn a_budget_of_time_runs_at_least_one_seed() {
     with_echo().simulate_for(Duration::ZERO).assert_holds();
 }
+
+#[test]
+fn a_power_loss_covers_any_number_of_files_in_shared_memory() {
+    let cluster = quick().servers(["s1"], PORT, async |node| {
+        (0..20).for_each(|number| fs::write(format!("/dev/shm/{number}"), "x").unwrap());
+        echo(node).await;
+    });
+    let report = cluster.clients(1, ping).faults([Fault::PowerLoss]).simulate(0..1);
+    assert!(!report.to_string().contains("does not cover"), "{report}");
+    report.assert_holds();
+}

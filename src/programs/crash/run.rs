@@ -99,6 +99,8 @@ fn disk_of(root: &Path, fault: Fault) -> Result<Disk, String> {
     let disk = Disk::new(&root.join(FOLDER)).and_then(|it| it.with_directory(&root.join(TMP)));
     let disk = disk.map_err(uncopied)?.with_mapped_pages().with_sector_writeback();
     let disk = disk.with_total_sync_failures();
+    // What is beside the folder is in memory, such as `/dev/shm`.
+    let disk = disk.with_files_in_memory(|path| path.starts_with(".."));
     Ok(if fault == Fault::PosixPowerLoss { disk } else { disk.with_journaled_names() })
 }
 
@@ -124,13 +126,9 @@ fn removed_from_tmp(calls: &[Call]) -> impl Iterator<Item = PathBuf> {
     paths.filter(|path| path.is_absolute() && path.is_file())
 }
 
-/// Whether a report lists this kind of write. What is beside the folder is in memory, such as
-/// `/dev/shm`, and an overflow matters only to power losses.
+/// Whether a report lists this kind of write. An overflow matters only to power losses.
 fn is_listed(way: &Uncovered) -> bool {
-    match way {
-        Uncovered::OutsideFolder(path) => !path.starts_with(".."),
-        way => *way != Uncovered::Overflow,
-    }
+    *way != Uncovered::Overflow
 }
 
 impl Workload<'_> {

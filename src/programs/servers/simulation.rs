@@ -589,6 +589,7 @@ impl<'a> Simulation<'a> {
             inputs.extend(machine.namespace.inputs());
             let loses_power = self.test.settings.nemesis.contains(&Nemesis::PowerLoss);
             for way in machine.disk.uncovered().into_iter().filter(|_| loses_power) {
+                // The disk of an earlier revision also reports the files in memory.
                 if !matches!(&way, Uncovered::OutsideFolder(path) if host::is_in_memory(path)) {
                     way.add_to(&mut self.run.uncovered);
                 }

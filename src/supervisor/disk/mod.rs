@@ -101,6 +101,14 @@ impl Disk {
         self
     }
 
+    /// Reports no [`Uncovered::OutsideFolder`] whose path `is_in_memory`, since the caller discards
+    /// such files at a power loss.
+    #[doc(hidden)]
+    pub fn with_files_in_memory(self, is_in_memory: fn(&Path) -> bool) -> Disk {
+        self.recorder().is_unreported = Some(is_in_memory);
+        self
+    }
+
     /// Puts a further directory on the disk. It must be on the file system of the first one.
     pub fn with_directory(self, directory: &Path) -> io::Result<Disk> {
         self.recorder().add_directory(directory.canonicalize()?);

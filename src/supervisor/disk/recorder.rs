@@ -72,6 +72,8 @@ pub(crate) struct Recorder {
     /// The running syncs, by the real id of the thread that waits for each.
     syncs: BTreeMap<i32, Sync>,
     uncovered: BTreeSet<Uncovered>,
+    /// Selects the paths outside the disk whose writes are not reported.
+    pub is_unreported: Option<fn(&Path) -> bool>,
     /// Whether there has been a shared mapping of a file that `mprotect` could make writable.
     pub may_unprotect: bool,
     /// What makes the next operation.
@@ -450,6 +452,8 @@ impl Recorder {
                 self.take_mapped_writes(file, &(0..u64::MAX));
                 self.log.sync(Scope::File(file), self.log.next_serial());
             }
+            Unlogged::Uncovered(Uncovered::OutsideFolder(path))
+                if self.is_unreported.is_some_and(|selects| selects(&path)) => {}
             Unlogged::Uncovered(way) => {
                 if way == Uncovered::Unrecorded {
                     self.write_back_all();

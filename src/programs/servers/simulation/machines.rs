@@ -142,6 +142,9 @@ impl Machine {
         if test.revision >= Revision::Writeback {
             disk = disk.with_sector_writeback();
         }
+        if test.revision >= Revision::LongFaults {
+            disk = disk.with_files_in_memory(host::is_in_memory);
+        }
         let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
         let mut assertions = None;
         if test.revision >= Revision::Recovery {
