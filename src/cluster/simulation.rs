@@ -12,7 +12,7 @@ use seedbed_libtest::package::{self, Package};
 use seedbed_libtest::variables::{self, Keep};
 use seedbed_libtest::warning::warn;
 use seedbed_programs::harness::campaign::{self, Campaign};
-use seedbed_programs::harness::regressions::{Replayed, file_name};
+use seedbed_programs::harness::regressions::{Keep as _, Replayed, file_name};
 use seedbed_programs::harness::report::notes_on;
 use seedbed_programs::harness::schedules::{Replayer, Reschedule, Search};
 use seedbed_programs::harness::show::Show;
@@ -256,6 +256,7 @@ impl Simulation {
             let has_same_targets =
                 saved.test.settings().nemesis_targets == self.test.settings().nemesis_targets;
             if has_same_targets
+                && self.test.misfit(&saved).or_else(|| self.test.excluded_fault(&saved)).is_none()
                 && let Replayed::Fails(trace) = self.replayer().replay(&saved)?
                 && trace.property().is_some()
             {

@@ -1,12 +1,12 @@
 //! What a user sees: the message of a failure, its files, and the variables of `cargo test`. Each
-//! test runs one of the first two in a new process, whose package is a temporary folder.
+//! test runs another one in a new process, whose package is a temporary folder.
 
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Mutex;
 use std::{env, fs, thread};
 
-use seedbed_cluster::{Cluster, Fault};
+use seedbed_cluster::{Cluster, CustomFault, Fault, PartitionKind};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -72,6 +72,35 @@ fn no_update_is_lost() {
         assert_eq!(counter.into_inner().unwrap(), 2);
     });
     cluster.env(VARIANT, variant).simulate(0..1).assert_holds();
+}
+
+/// The variant names faults that make a request fail.
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+fn each_request_is_answered() {
+    let variant = env::var(VARIANT).unwrap_or_default();
+    let partitioned = |kind| short().faults([Fault::Partition]).partition_kinds([kind]);
+    let cluster = match variant.as_str() {
+        "isolate" => partitioned(PartitionKind::Isolate),
+        "split" => partitioned(PartitionKind::Split).rate(0.0),
+        "one-way" => partitioned(PartitionKind::OneWay).rate(0.0),
+        "spared" => partitioned(PartitionKind::Isolate).spare_link("s1->c1").rate(0.0),
+        "stop" => short().faults([Fault::Stop]),
+        "moved" => short().custom_fault(CustomFault::signal("go", "SIGCONT")).faults([Fault::Stop]),
+        _ => short(),
+    };
+    cluster
+        .env(VARIANT, variant)
+        .preemptions(false)
+        .servers(["s1"], PORT, async |node| serve(node, str::to_owned).await)
+        .clients(1, async |mut client| {
+            while let Some(step) = client.next().await {
+                ask("").await.expect("there is no answer");
+                step.ok();
+            }
+        })
+        .simulate(0..4)
+        .assert_holds();
 }
 
 struct Package(TempDir);
@@ -361,4 +390,36 @@ fn a_scripted_failure_is_shrunk_replayed_and_kept_with_its_traffic() {
     expect(&[BUG, ("SEEDBED_REPLAY", after(&message, "trace:"))], false, "c publishes 1");
     expect(&[BUG], false, "in the regression trace");
     expect(&[], true, "replayed: 1 regression trace");
+}
+
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[test]
+#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+fn a_kept_trace_is_replayed_only_with_faults_that_the_cluster_has() {
+    let package = Package::new();
+    let expect = |variables: &[(&str, &str)], passes: bool, text: &str| {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command.args(["from_cargo::each_request_is_answered", "--exact", "--nocapture"]);
+        let (has_passed, output) = package.run(command, variables);
+        assert!(has_passed == passes && output.contains(text), "`{text}` is expected in\n{output}");
+        output
+    };
+    let keep = |variant| {
+        let message = expect(&[(VARIANT, variant), ("SEEDBED_KEEP", "1")], false, "no answer");
+        package.path(after(&message, "kept:"))
+    };
+    let path = keep("stop");
+    expect(&[(VARIANT, "moved")], false, "it needs `stop` as number 1 of your own faults");
+    fs::remove_file(path).unwrap();
+
+    // The trace becomes that of another cluster in the same test.
+    let path = keep("isolate");
+    let mut file: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    file["test"]["position"] = 1.into();
+    fs::write(&path, file.to_string()).unwrap();
+    let seed = ("SEEDBED_SEED", "0");
+    expect(&[(VARIANT, "split"), seed], false, "in the regression trace");
+    for variant in ["one-way", "spared"] {
+        expect(&[(VARIANT, variant), seed], true, "has ended before its cluster");
+    }
 }

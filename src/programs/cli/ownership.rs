@@ -91,7 +91,7 @@ impl Claim for servers::Test {
     fn is_outdated(&self, recorded: &Self, misfit: &Misfit) -> bool {
         let (new, old) = (&self.cluster, &recorded.cluster);
         match misfit {
-            Misfit::Nodes(_) => true,
+            Misfit::Nodes(_) | Misfit::CustomFault { .. } => true,
             Misfit::Calls => new.object != old.object,
             _ => false,
         }

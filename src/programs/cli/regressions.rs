@@ -8,7 +8,7 @@ use seedbed_support::interrupt::interrupted;
 use super::options::TestOptions;
 use super::ownership::{Claim, Owner};
 use crate::harness::front_end::FrontEnd;
-use crate::harness::regressions::{self, Doubt, Misfit, Replayed, damaged};
+use crate::harness::regressions::{self, Doubt, Replayed, damaged};
 use crate::harness::replays::{Entry, Outcome, Replays};
 use crate::harness::schedules::Replayer;
 use crate::harness::store::Saved;
@@ -98,7 +98,7 @@ impl Folder {
         } else if !test.is_deterministic() {
             return Ok(Outcome::Skipped("the test runs in real time".to_owned()));
         }
-        let misfit = test.misfit(saved).or_else(|| Misfit::of_narrower_faults(test, saved));
+        let misfit = test.misfit(saved).or_else(|| test.excluded_fault(saved));
         Ok(match misfit.map_or_else(|| replayer.replay(saved), |it| Ok(Replayed::Misfit(it)))? {
             Replayed::Passes { schedules, mut doubts } => {
                 let own = test.conditions();

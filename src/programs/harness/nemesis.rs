@@ -196,16 +196,45 @@ fn partition(settings: &Settings, random: &mut Random) -> Option<Partition> {
     candidates.get(random.index(candidates.len())).copied()
 }
 
+/// The kind of the partitions of `shape`, and for a split the size of its smaller side.
+fn geometry(shape: PartitionShape, nodes: usize) -> (PartitionKind, Option<usize>) {
+    match shape {
+        PartitionShape::Split => (PartitionKind::Split, Some(nodes / 2)),
+        PartitionShape::MinorityThird => {
+            (PartitionKind::Split, Some(Target::MinorityThird.size(nodes)))
+        }
+        PartitionShape::Isolate => (PartitionKind::Isolate, None),
+        PartitionShape::Ring => (PartitionKind::Ring, None),
+        PartitionShape::Bridge => (PartitionKind::Bridge, None),
+        PartitionShape::OneWay => (PartitionKind::OneWay, None),
+    }
+}
+
 fn shaped(shape: PartitionShape, nodes: usize, random: &mut Random) -> Option<Partition> {
-    let mut split = |size| (size > 0).then(|| Partition::Split(subset(size, nodes, random)));
-    let kind = match shape {
-        PartitionShape::Split => return split(nodes / 2),
-        PartitionShape::MinorityThird => return split(Target::MinorityThird.size(nodes)),
-        PartitionShape::Isolate => PartitionKind::Isolate,
-        PartitionShape::Ring => PartitionKind::Ring,
-        PartitionShape::Bridge => PartitionKind::Bridge,
-        PartitionShape::OneWay => PartitionKind::OneWay,
-    };
+    let (kind, size) = geometry(shape, nodes);
+    if let Some(size) = size {
+        return (size > 0).then(|| Partition::Split(subset(size, nodes, random)));
+    }
     let all = Partition::all(kind, nodes as u8);
     all.get(random.index(all.len())).copied()
+}
+
+/// Says whether a partition blocks the link from one node to another; `None` if that is spared.
+pub type Blocks<'a> = dyn Fn(usize, usize) -> Option<bool> + 'a;
+
+/// Whether some partition of `shape` among `nodes` nodes blocks the same links as `blocks`.
+pub fn has_shape(shape: PartitionShape, nodes: usize, blocks: &Blocks<'_>) -> bool {
+    let (kind, size) = geometry(shape, nodes);
+    let mut candidates = Partition::all(kind, nodes as u8);
+    if let Some(size) = size {
+        // The list lacks most splits of a large cluster.
+        let cut_off = (1..nodes).filter(|node| blocks(0, *node) == Some(true));
+        candidates.push(Partition::Split(cut_off.fold(0, |side, node| side | 1 << node)));
+        let fits = |side: u64| [size, nodes - size].contains(&(side.count_ones() as usize));
+        candidates.retain(|it| matches!(*it, Partition::Split(side) if fits(side)));
+    }
+    candidates.into_iter().map(Fault::Partition).any(|candidate| {
+        let agrees = |from, to| blocks(from, to) != Some(!candidate.blocks(nodes, from, to));
+        (0..nodes).all(|from| (0..nodes).all(|to| agrees(from, to)))
+    })
 }

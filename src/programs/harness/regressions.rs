@@ -12,15 +12,18 @@ use seedbed_support::label::Label;
 use seedbed_support::output::unwritable;
 use seedbed_support::sorting::CompactSort;
 
+use super::aim::Aims;
 use super::front_end::{FrontEnd, Setting};
 use super::long_faults;
+use super::nemesis::{Blocks, has_shape};
 use super::plan::PlannedFault;
 use super::schedules::{Replayer, Reschedule};
-use super::settings::Nemesis;
+use super::settings::{Nemesis, Settings};
 use super::share::Share;
 use super::show::Show;
 use super::store::{Saved, write};
 use super::test::Trace;
+use super::time::{self, Time};
 
 /// How a kind of test keeps its failures.
 pub trait Keep: Reschedule + Show {
@@ -40,6 +43,10 @@ pub trait Keep: Reschedule + Show {
 
     /// Why this test can't execute the plan of `saved`, or need not survive it.
     fn misfit(&self, saved: &Saved<Self>) -> Option<Misfit>;
+
+    /// The fault of `saved` that this test could execute, but whose targets or shape it excludes. A
+    /// system that tolerates less need not survive the plan. `saved` has no other misfit.
+    fn excluded_fault(&self, saved: &Saved<Self>) -> Option<Misfit>;
 }
 
 /// What a regression trace needs, and its test lacks.
@@ -51,6 +58,11 @@ pub enum Misfit {
     /// Another object, other operations or another workload.
     Calls,
     Fault(Nemesis),
+    /// The user's fault with this name, at this index among those.
+    CustomFault {
+        name: String,
+        index: usize,
+    },
     LongFaults,
     /// So many servers that stay down.
     MayStayDown(usize),
@@ -70,28 +82,39 @@ impl Misfit {
     ) -> Option<Misfit> {
         let (new, old) = (test.settings(), saved.test.settings());
         let mut kinds = T::kinds_of_faults(&saved.trace.plan).into_iter();
+        let usual_max = 2 * time::from_seconds(new.nemesis_interval);
         let is_too_long =
-            old.long_faults && !new.long_faults && long_faults::longest(faults).is_some();
+            old.long_faults && !new.long_faults && long_faults::longest(faults) > Some(usual_max);
         let missing = kinds.find(|kind| !new.nemesis.contains(kind));
         missing.map(Misfit::Fault).or(is_too_long.then_some(Misfit::LongFaults))
     }
 
-    /// The setting by which `test` allows fewer targets or partitions than the test of `saved`. A
-    /// system that tolerates less need not survive the plan.
-    pub fn of_narrower_faults<T: Keep>(test: &T, saved: &Saved<T>) -> Option<Misfit> {
-        let (new, old) = (test.settings(), saved.test.settings());
-        let kinds = T::kinds_of_faults(&saved.trace.plan);
-        let stops = kinds.iter().filter(|kind| kind.kills() || **kind == Nemesis::Pause).count();
-        // Every target allows a single fault at a single node.
-        let has_several = stops > 1
-            || T::aims(&mut saved.trace.plan.clone()).faults.iter().any(|it| !it.others.is_empty());
-        if has_several && new.most_targets() < old.most_targets() {
-            return Some(Misfit::Excluded(Setting::FaultTargets));
-        }
-        let lacks_shape =
-            old.partition_shapes().iter().any(|it| !new.partition_shapes().contains(it));
-        (kinds.contains(&Nemesis::Partition) && lacks_shape)
-            .then_some(Misfit::Excluded(Setting::PartitionKinds))
+    /// The misfit of a plan that stops more of its `nodes` together than the `new` settings allow,
+    /// if the `old` ones allowed more. `random` has each random fault's kind and beginning.
+    pub fn of_targets(
+        [old, new]: [&Settings; 2],
+        nodes: usize,
+        random: &[(Nemesis, Time)],
+        aims: &Aims,
+    ) -> Option<Misfit> {
+        let stops = random.iter().filter(|(kind, _)| kind.kills() || *kind == Nemesis::Pause);
+        let groups = stops.map(|stop| random.iter().filter(|it| *it == stop).count());
+        let largest = groups.chain(aims.faults.iter().map(|it| 1 + it.others.len())).max()?;
+        let is_excluded = new.most_targets() < old.most_targets()
+            && largest > new.most_targets().size(nodes).max(1);
+        is_excluded.then_some(Misfit::Excluded(Setting::FaultTargets))
+    }
+
+    /// The misfit of a partition of `nodes` nodes whose shape only the `old` settings have.
+    pub fn of_partition(
+        [old, new]: [&Settings; 2],
+        nodes: usize,
+        blocks: &Blocks<'_>,
+    ) -> Option<Misfit> {
+        let shapes = new.partition_shapes();
+        let fits = old.partition_shapes().iter().all(|shape| shapes.contains(shape))
+            || shapes.iter().any(|shape| has_shape(*shape, nodes, blocks));
+        (!fits).then_some(Misfit::Excluded(Setting::PartitionKinds))
     }
 
     /// The reason as a clause about the trace, in the terms of `front_end`.
@@ -102,6 +125,9 @@ impl Misfit {
             Misfit::NodeCount(count) => format!("it needs `--node-count {count}`"),
             Misfit::Calls => "its clients get other calls".to_owned(),
             Misfit::Fault(kind) => format!("it needs the fault {}", kind.name(front_end)),
+            Misfit::CustomFault { name, index } => {
+                format!("it needs `{name}` as number {} of your own faults", index + 1)
+            }
             Misfit::LongFaults if is_builder => "it needs `long_faults(true)`".to_owned(),
             Misfit::LongFaults => "it needs `--long-faults`".to_owned(),
             Misfit::MayStayDown(count) if is_builder => {
@@ -110,7 +136,7 @@ impl Misfit {
             Misfit::MayStayDown(count) => format!("it needs `may-stay-down = {count}`"),
             Misfit::Spared(place) => format!("it needs a fault at {place}, which is spared"),
             Misfit::Excluded(setting) => {
-                format!("it may have a fault that `{}` excludes", front_end.name(*setting))
+                format!("it has a fault that `{}` excludes", front_end.name(*setting))
             }
         }
     }

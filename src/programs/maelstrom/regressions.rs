@@ -70,4 +70,16 @@ impl Keep for Test {
             Misfit::of_faults(self, saved, &plan.faults)
         }
     }
+
+    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Misfit> {
+        let Plan { nodes, ref faults, ref aims, .. } = saved.trace.plan;
+        let settings = [&saved.test.settings, &self.settings];
+        let random = Vec::from_iter(faults.iter().map(|it| (it.fault.kind(false), it.begin)));
+        let mut partitions = faults.iter().filter(|it| it.fault.kind(false) == Nemesis::Partition);
+        let of_shape = partitions.find_map(|planned| {
+            let blocks = |from, to| Some(planned.fault.blocks(nodes, from, to));
+            Misfit::of_partition(settings, nodes, &blocks)
+        });
+        of_shape.or(Misfit::of_targets(settings, nodes, &random, aims))
+    }
 }

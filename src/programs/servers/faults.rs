@@ -271,7 +271,7 @@ pub fn sides(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
 
 /// The groups of nodes that a partition keeps together, as if each were one location. A client is
 /// in a group only if it is `beside` a node of that group, or if the targets name it.
-fn sites(cluster: &Cluster) -> Vec<Vec<usize>> {
+pub fn sites(cluster: &Cluster) -> Vec<Vec<usize>> {
     let mut sites: Vec<Vec<usize>> = Vec::new();
     for (index, node) in cluster.nodes.iter().enumerate() {
         let is_neighbour =

@@ -1,8 +1,11 @@
 //! The regression traces of a cluster: whether one fits, and whether its replay has tested enough.
 
 use super::cluster::Cluster;
+use super::faults::{Fault, LeaderFault, sites};
 use super::host::Commands;
-use super::plan::Plan;
+use super::plan::{Plan, PlannedCall};
+use super::targets::Link;
+use super::workload::Workload;
 use super::{Test, Trace};
 use crate::harness::aim::AimedFault;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
@@ -71,24 +74,60 @@ impl Keep for Test {
         let aimed = plan.aims.faults.iter();
         let aimed = aimed.flat_map(|fault| fault.others.iter().copied().chain([fault.node]));
         let mut hit = of_nodes.flat_map(|planned| planned.fault.nodes()).chain(aimed);
-        let mut links = plan.faults.iter().filter_map(|planned| planned.fault.links()).flatten();
-        if names(new) != names(old) || !plan.is_valid(new) {
+        let operations = self.workload.as_ref().map_or(&[][..], Workload::operations);
+        let is_chosen = |call: &PlannedCall| operations.iter().any(|it| call.request["f"] == *it);
+        if let Some(misfit) = plan.faults.iter().find_map(|it| moved_fault(&it.fault, old, new)) {
+            Some(misfit)
+        } else if names(new) != names(old) || !plan.is_valid(new) {
             Some(Misfit::Nodes(names(old)))
-        } else if (&new.object, &new.operations) != (&old.object, &old.operations) {
+        } else if new.object != old.object
+            || new.operations != old.operations && !plan.calls.iter().all(is_chosen)
+        {
             Some(Misfit::Calls)
         } else if let Some(misfit) = Misfit::of_faults(self, saved, &plan.faults) {
             Some(misfit)
         } else if new.may_stay_down < old.may_stay_down.min(endless.count()) {
             Some(Misfit::MayStayDown(old.may_stay_down))
-        } else if let Some(node) = hit.find(|node| !new.targets.nodes.contains(node)) {
-            Some(Misfit::Spared(new.name_of(node).to_owned()))
-        } else if self.origin.is_some() {
-            // A misfit would fail the `#[test]`, even if its cluster survives the fault of a link.
-            None
         } else {
-            let link =
-                links.find(|it| old.targets.may_fail(**it) && !new.targets.may_fail(**it))?;
-            Some(Misfit::Spared(link.map(|node| new.name_of(node)).join("->")))
+            let node = hit.find(|node| !new.targets.nodes.contains(node))?;
+            Some(Misfit::Spared(new.name_of(node).to_owned()))
         }
     }
+
+    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Misfit> {
+        let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
+        let (settings, sites) = ([&saved.test.settings, &self.settings], sites(old));
+        let may_fail = |link: &Link| old.targets.may_fail(*link);
+        let mut links = plan.faults.iter().filter_map(|planned| planned.fault.links()).flatten();
+        if let Some(link) = links.find(|it| may_fail(it) && !new.targets.may_fail(**it)) {
+            return Some(Misfit::Spared(link.map(|node| new.name_of(node)).join("->")));
+        }
+        let link_between = |from: usize, to: usize| {
+            let link_from = |one: &usize| sites[to].iter().map(|it| [*one, *it]).find(may_fail);
+            sites[from].iter().find_map(link_from)
+        };
+        let of_shape = plan.faults.iter().find_map(|planned| {
+            let Fault::Partition(blocked) = &planned.fault else { return None };
+            let blocks = |from, to| Some(blocked.contains(&link_between(from, to)?));
+            Misfit::of_partition(settings, sites.len(), &blocks)
+        });
+        // The number of servers that stay down does not depend on the targets.
+        let random = plan.faults.iter().filter(|it| it.end.is_some() || old.may_stay_down == 0);
+        let random = Vec::from_iter(random.map(|it| (it.fault.kind(), it.begin)));
+        of_shape.or(Misfit::of_targets(settings, new.targets.nodes.len(), &random, &plan.aims))
+    }
+}
+
+/// The misfit of a `fault` of the user, if its index stands for another one in the `new` cluster.
+fn moved_fault(fault: &Fault, old: &Cluster, new: &Cluster) -> Option<Misfit> {
+    let (Fault::Command { index, .. } | Fault::AtLeader(LeaderFault::Command(index))) = *fault
+    else {
+        return None;
+    };
+    let kept = old.tasks.faults.get(index)?;
+    let is_same =
+        new.tasks.faults.get(index).is_some_and(|it| {
+            it.name == kept.name || it.signal.is_some() && it.signal == kept.signal
+        });
+    (!is_same).then(|| Misfit::CustomFault { name: kept.name.clone(), index })
 }

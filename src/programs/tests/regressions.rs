@@ -16,6 +16,7 @@ pub fn all() -> Vec<Trial> {
         a_kept_trace_follows_its_cluster_file,
         a_kept_trace_decides_shards_and_a_test_that_keeps_going,
         a_kept_trace_whose_calls_fail_is_no_pass,
+        narrower_faults_skip_only_the_traces_that_they_exclude,
     ]
 }
 
@@ -126,6 +127,8 @@ fn a_kept_trace_follows_its_cluster_file() {
     let (fixed, broken) = (cluster("--seeds 0..3"), cluster("--seeds 0..3 --set syncs=no"));
     let absolute = broken.replace("c.toml", folder.path("c.toml").to_str().unwrap());
     Folder::new().expect(&absolute, 1, "in the regression trace");
+    folder.write("c.toml", &format!("operations = ['read', 'add']{file}"));
+    folder.expect(&broken, 1, "in the regression trace");
     folder.write("c.toml", &file.replace("s1", "s2"));
     folder.expect(&fixed, 2, "does not fit the cluster: it needs the nodes s1, c1, c2");
 
@@ -169,4 +172,36 @@ fn a_kept_trace_whose_calls_fail_is_no_pass() {
     folder.expect(&test("--seeds 0..2", "none"), 3, "so it tests nothing");
     // A shrunk plan says nothing about availability.
     folder.expect(&test("--seeds 0..2 --availability 0.01", "none"), 3, "so it tests nothing");
+}
+
+fn narrower_faults_skip_only_the_traces_that_they_exclude() {
+    let folder = Folder::new();
+    let test = |options: &str| {
+        let load = "--nodes 5 --duration 30 --rate 0.2 --faults pause,partition --seeds 0";
+        test_of("echo", &format!("{load} --no-shrink {options}"), "mumbles")
+    };
+    folder.expect(&test("--long-faults --save a.json"), 1, "violates");
+    fs::create_dir(folder.path("k")).unwrap();
+    let mut trace = folder.json("a.json");
+    let during = |begin: u64, end: u64, fault: Value| {
+        let [begin, end] = [begin, end].map(|seconds| seconds * 1_000_000);
+        json!({ "begin": begin, "end": end, "fault": fault })
+    };
+    let pause = |begin, end, node: u8| during(begin, end, json!({ "pause": { "node": node } }));
+    let split = |side: u8| during(1, 2, json!({ "partition": { "Split": side } }));
+    let replayed = "in the regression trace";
+    for (faults, options, text) in [
+        (vec![pause(1, 2, 0), pause(3, 4, 1)], "--fault-targets one", replayed),
+        (vec![pause(1, 2, 0), pause(1, 2, 1)], "--fault-targets minority", replayed),
+        (vec![pause(1, 2, 0), pause(1, 2, 1)], "--fault-targets one", "`--fault-targets` excludes"),
+        (vec![split(0b1)], "--partition-kinds isolate", replayed),
+        (vec![split(0b11)], "--partition-kinds split", replayed),
+        (vec![split(0b1)], "--partition-kinds split,ring", "`--partition-kinds` excludes"),
+        (vec![pause(1, 15, 0)], "--fault-interval 10", replayed),
+        (vec![pause(1, 15, 0)], "--fault-interval 5", "it needs `--long-faults`"),
+    ] {
+        trace["plan"]["faults"] = faults.into();
+        folder.write("k/a.json", &trace.to_string());
+        folder.expect(&test(&format!("--regressions k {options}")), 1, text);
+    }
 }

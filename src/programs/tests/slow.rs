@@ -91,6 +91,7 @@ const SLOW: &[&str] = &[
     "a_kept_trace_decides_shards_and_a_test_that_keeps_going",
     "a_kept_trace_follows_its_cluster_file",
     "a_kept_trace_is_replayed_or_the_report_says_why_not",
+    "narrower_faults_skip_only_the_traces_that_they_exclude",
     // skips.rs
     "a_fault_that_never_happens_is_vacuous",
     "a_node_that_stops_answering_one_type_of_request_fails",
