@@ -25,6 +25,16 @@ fn traces_of_version_1_are_replayed() {
     assert_eq!(test_folder(&scenarios(), &root().join("models/tests/traces")).len(), 5);
 }
 
+#[test]
+fn a_folder_may_also_have_the_traces_of_programs() {
+    let folder = temporary();
+    for kind in ["cluster", "program", "test"] {
+        let text = format!(r#"{{"{kind}_trace_version": 1}}"#);
+        std::fs::write(folder.path().join(format!("{kind}.json")), text).expect("it is writable");
+    }
+    assert!(test_folder(&[], folder.path()).is_empty());
+}
+
 /// Every property can fail: some variant is expected to violate it.
 #[test]
 fn every_property_is_violated_by_a_variant() {

@@ -114,6 +114,16 @@ fn a_kept_trace_is_replayed_or_the_report_says_why_not() {
     ] {
         folder.expect(&line, status, note);
     }
+    // The node never makes the call at which this crash is aimed.
+    let mut trace: Value = serde_json::from_str(&text).unwrap();
+    let point = json!({ "stage": "running", "call": { "kind": "remove", "path": "gone" } });
+    let aimed = json!({ "node": 0, "effect": "crash", "point": point, "skips": 0, "length": 1 });
+    trace["plan"]["aims"] = json!({ "source": "listed", "faults": [aimed] });
+    folder.write(file, &trace.to_string());
+    folder.expect(&fixed, 0, "may miss its bug: it aims a fault at a system call");
+    // This is a trace of `cargo seedbed test`.
+    folder.write(file, r#"{"test_trace_version": 1}"#);
+    folder.expect(&fixed, 0, "left to other tests: 1 regression trace");
     for damaged in [&text[..200], "", "{}"] {
         folder.write(file, damaged);
         folder.expect(&fixed, 2, "restore it from version control");
@@ -123,10 +133,20 @@ fn a_kept_trace_is_replayed_or_the_report_says_why_not() {
 fn a_kept_trace_follows_its_cluster_file() {
     let (folder, file) = (Folder::new(), STORE.replace("{object}", "set"));
     folder.write("c.toml", &file);
-    keep(&folder, &|it| cluster(&format!("--set syncs=no {it}")));
+    let kept = keep(&folder, &|it| cluster(&format!("--set syncs=no {it}")));
     let (fixed, broken) = (cluster("--seeds 0..3"), cluster("--seeds 0..3 --set syncs=no"));
     let absolute = broken.replace("c.toml", folder.path("c.toml").to_str().unwrap());
     Folder::new().expect(&absolute, 1, "in the regression trace");
+    // A copy of the checkout owns its traces, although the original cluster file still exists.
+    let copy = Folder::new();
+    fs::create_dir_all(copy.path("reports/regressions/clusters")).unwrap();
+    copy.write("c.toml", &file);
+    let mut trace = folder.json(&kept);
+    trace["file"]["path"] = json!(folder.path("c.toml"));
+    copy.write(&kept, &trace.to_string());
+    for named in ["reports/regressions", "reports/regressions/clusters"] {
+        copy.expect(&format!("{broken} --regressions {named}"), 1, "in the regression trace");
+    }
     folder.write("c.toml", &format!("operations = ['read', 'add']{file}"));
     folder.expect(&broken, 1, "in the regression trace");
     folder.write("c.toml", &file.replace("s1", "s2"));
