@@ -14,6 +14,7 @@ use seedbed_programs::harness::settings::name_of;
 use seedbed_programs::servers::Origin;
 use seedbed_programs::servers::closures::{Location, Panic, Report};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// The variable that makes the test program a node, with the node's name.
 const NAME_VARIABLE: &str = "SEEDBED_NODE";
@@ -24,6 +25,9 @@ const STAGE_VARIABLE: &str = "SEEDBED_STAGE";
 
 /// The size of the stack on which a closure runs, which is that of a main thread.
 const STACK_SIZE: usize = 8 << 20;
+
+/// The most levels of a published value. The parser of reports and traces refuses 128.
+const DEPTH_MAX: usize = 100;
 
 /// The standard output with which the node was started. Only the reports of this package go there.
 static REPORTS: OnceLock<File> = OnceLock::new();
@@ -92,11 +96,22 @@ impl Node {
     /// this server's last one, and is dropped when the server crashes or exits.
     ///
     /// # Panics
-    /// If the value has no form in JSON, such as a map whose keys are structs.
+    /// If the value has no form in JSON, such as a map whose keys are structs, or if it is
+    /// nested more than 100 levels deep.
     #[track_caller]
     pub fn publish(&self, value: impl Serialize) {
         let value = serde_json::to_value(value).expect("a published value must fit into JSON");
+        assert!(depth(&value) <= DEPTH_MAX, "a published value has at most {DEPTH_MAX} levels");
         report(&Report::Publish(value));
+    }
+}
+
+/// The number of nested arrays and objects in `value`.
+fn depth(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
+        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
+        _ => 0,
     }
 }
 

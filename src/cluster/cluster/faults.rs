@@ -22,7 +22,8 @@ impl<O: Object> Cluster<O> {
         })
     }
 
-    /// Adds a fault of your own. All of these, and [`Fault::Stop`], come and go as one kind.
+    /// Adds a fault of your own. All of these, and [`Fault::Stop`], come and go as one kind. The
+    /// test is vacuous unless each takes effect in some run.
     pub fn custom_fault(self, fault: CustomFault) -> Self {
         self.with(|it| it.add_custom_fault(fault.0))
     }

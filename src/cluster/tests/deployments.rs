@@ -6,7 +6,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use std::{env, fs};
 
 use seedbed_cluster::{
-    Client, Cluster, Fault, Leader, Node, OnExit, Program, Server, Target, Verdict, property,
+    Client, Cluster, CustomFault, Fault, Leader, Node, OnExit, Program, Server, Target, Verdict,
+    property,
 };
 use tokio::time::sleep;
 
@@ -276,4 +277,17 @@ fn a_power_loss_covers_any_number_of_files_in_shared_memory() {
     let report = cluster.clients(1, ping).faults([Fault::PowerLoss]).simulate(0..1);
     assert!(!report.to_string().contains("does not cover"), "{report}");
     report.assert_holds();
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_custom_fault_is_no_evidence_of_another() {
+    let run = |command| {
+        let cluster = quick().servers(["s1"], PORT, echo).clients(1, ping).faults([Fault::Stop]);
+        cluster.custom_fault(CustomFault::command("compact", command)).simulate(0..4)
+    };
+    run("true").assert_holds();
+    let report = run("false");
+    assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
+    assert!(report.to_string().contains("`compact` never takes effect"), "{report}");
 }

@@ -110,6 +110,14 @@ fn a_pass_names_its_longest_fault() {
     let (_, rest) = text.split_once("the longest fault lasts ").expect(&text);
     let (seconds, _) = rest.split_once(" s, and every server comes back").expect(&text);
     assert!((10.0..=120.0).contains(&seconds.parse::<f64>().unwrap()));
+    assert!(!text.contains("no long fault"), "{text}");
+}
+
+#[test]
+fn a_pass_says_that_its_seeds_have_no_long_fault() {
+    let report = with_retries(1_000 * SECOND).faults([Fault::Pause]).simulate_seeds([0]);
+    assert!(report.to_string().contains("no long fault is tested"), "{report}");
+    report.assert_holds();
 }
 
 /// A client that keeps its connection, and after an error only if it `is_stubborn`.

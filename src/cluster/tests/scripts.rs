@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
-use seedbed_cluster::{Cluster, CustomFault, Node, Program, Script, Server, Verdict, property};
+use seedbed_cluster::{
+    Cluster, CustomFault, Fault, Node, Program, Script, Server, Verdict, property,
+};
+use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::service::{PORT, ask, ask_at, serve, short};
@@ -179,4 +182,44 @@ fn an_invariant_without_values_is_vacuous() {
 #[should_panic = "can't read the value of s1"]
 fn a_value_of_another_type_fails_the_test() {
     with_two_leaders(Script::crash).invariant::<u8>("any", |_| true).simulate(0..1).assert_holds();
+}
+
+#[test]
+fn no_large_or_deep_value_escapes_the_invariant() {
+    let run = |value: fn() -> Value| {
+        let cluster = pair().servers(["s3"], PORT, async move |node| {
+            node.publish(0);
+            node.publish(value());
+            publisher(node).await;
+        });
+        let cluster = cluster.invariant::<Value>("it is 0", |values| values["s3"] == 0);
+        cluster.blocking_script(|_| ()).simulate(0..1)
+    };
+    run(|| "x".repeat(300_000).into()).assert_violated("it is 0");
+    run(|| (0..200).fold(Value::Null, |inner, _| json!([inner]))).assert_panics("100 levels");
+}
+
+#[test]
+fn a_stop_excuses_no_exit_of_the_next_process() {
+    let shell = "trap '' TERM; ! mkdir first && mkdir second && exit 0; sleep 1000";
+    let deaf = Program::words(["sh", "-c", shell]);
+    let cluster = pair().server(Server::new(["deaf"], deaf)).script(async |script| {
+        script.stop("deaf");
+        script.start("deaf");
+        ask("").await.unwrap();
+    });
+    cluster.simulate(0..1).assert_violated(property::NODES_KEEP_RUNNING);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_loss_of_a_server_after_the_script_tests_nothing() {
+    let cluster = pair().duration(6 * SECOND).faults([Fault::Crash]).spare("s1").may_stay_down(1);
+    let cluster = cluster.script(async |_| {
+        sleep(2 * SECOND).await;
+        ask("").await.unwrap();
+    });
+    let report = cluster.simulate(0..1);
+    assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
+    assert!(report.to_string().contains("s2 stays down in no run"), "{report}");
 }

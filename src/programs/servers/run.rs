@@ -413,9 +413,14 @@ impl Run {
         self.ended_faults().filter(|it| it.end - it.start >= *LENGTHS.start())
     }
 
+    /// The time at which the last successful call has ended.
+    pub fn last_success(&self) -> Option<Time> {
+        self.calls.iter().rfind(|call| call.has_succeeded()).map(Call::last_time)
+    }
+
     /// The length of the longest fault after which a call has succeeded, or else 0.
     pub fn longest_fault(&self) -> Time {
-        let last = self.calls.iter().rfind(|call| call.has_succeeded()).map(Call::last_time);
+        let last = self.last_success();
         let followed = self.ended_faults().filter(|it| Some(it.end) <= last);
         followed.map(|it| it.end - it.start).max().unwrap_or(0)
     }

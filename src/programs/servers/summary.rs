@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::cluster::{Cluster, Role};
+use super::faults::Fault;
 use super::host::{self, Commands};
 use super::run::Event;
 use super::{Test, Trace};
 use crate::harness::aim::NO_DISK_ERROR;
 use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::limits::Limits;
+use crate::harness::long_faults::LENGTHS;
 use crate::harness::settings::{Nemesis, Settings, name_of};
 use crate::harness::shard::Divide;
 use crate::harness::store::Format;
@@ -99,6 +101,9 @@ pub struct Statistics {
     /// For the message of each assertion, the number of runs with a verdict that have tested it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     assertions: BTreeMap<String, u64>,
+    /// If the user has several faults, the number of runs with a verdict that have tested each.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    custom_faults: BTreeMap<String, u64>,
     /// The servers that have exited by themselves.
     #[serde(default)]
     exited: ByNode,
@@ -146,6 +151,39 @@ pub struct Statistics {
     runs_with_recovery: u64,
 }
 
+impl Statistics {
+    /// Counts the faults of a run that holds, and what they have done to the servers.
+    fn count_evidence(&mut self, test: &Test, Trace { plan, run, .. }: &Trace) {
+        let (cluster, events) = (&test.cluster, run.events.iter().map(|timed| &timed.event));
+        let of_run =
+            |nodes: &mut dyn Iterator<Item = usize>| ByNode::of_run(cluster, nodes, plan.seed);
+        let upgrades = events.filter(|it| matches!(it, Event::Restart { is_upgrade: true, .. }));
+        self.longest_fault = run.longest_fault();
+        self.upgraded = of_run(&mut upgrades.flat_map(Event::nodes));
+        // A script may have returned before the server is lost.
+        let mut lost = run
+            .killed_for_good()
+            .into_iter()
+            .filter_map(|(node, time)| (Some(time) < run.last_success()).then_some(node));
+        self.stayed_down = of_run(&mut lost);
+        if cluster.tasks.faults.len() > 1 && test.settings.nemesis.contains(&Nemesis::Command) {
+            let tested = run.tested_faults();
+            for (own, fault) in cluster.tasks.faults.iter().enumerate() {
+                let is_own =
+                    |it: &&Fault| matches!(it, Fault::Command { index, .. } if *index == own);
+                *self.custom_faults.entry(fault.name.clone()).or_default() |=
+                    u64::from(tested.iter().any(is_own));
+            }
+        }
+    }
+
+    /// The clause on the first of the user's several faults that no run has tested.
+    fn untested_custom_fault(&self) -> Option<String> {
+        let (name, _) = self.custom_faults.iter().find(|(_, runs)| **runs == 0)?;
+        Some(format!("the fault `{name}` never takes effect before a call that succeeds"))
+    }
+}
+
 impl totals::Statistics for Statistics {
     fn add(&mut self, next: Statistics) {
         add(&mut self.unanswered, next.unanswered);
@@ -157,6 +195,9 @@ impl totals::Statistics for Statistics {
         self.is_coverage_partial |= next.is_coverage_partial;
         for (message, runs) in next.assertions {
             add(self.assertions.entry(message).or_default(), runs);
+        }
+        for (name, runs) in next.custom_faults {
+            add(self.custom_faults.entry(name).or_default(), runs);
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
@@ -203,7 +244,7 @@ impl Summarize for Test {
     fn totals(
         &self,
         commands: &Commands,
-        Trace { plan, run, verdict, .. }: &Trace,
+        trace @ Trace { plan, run, verdict, .. }: &Trace,
     ) -> Totals<Statistics> {
         let events = || run.events.iter().map(|timed| &timed.event);
         let exits = || {
@@ -250,11 +291,7 @@ impl Summarize for Test {
         run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
         totals.count_points(&run.points.0);
         if *verdict == Verdict::Holds {
-            let upgrades =
-                events().filter(|it| matches!(it, Event::Restart { is_upgrade: true, .. }));
-            totals.statistics.longest_fault = run.longest_fault();
-            totals.statistics.upgraded = of_run(&mut upgrades.flat_map(Event::nodes));
-            totals.statistics.stayed_down = of_run(&mut run.killed_for_good().into_keys());
+            totals.statistics.count_evidence(self, trace);
         }
         for (message, is_tested) in &run.assertions {
             let runs = totals.evaluated * u64::from(*is_tested);
@@ -311,11 +348,18 @@ impl Summarize for Test {
                 "no `{}` is tested: none exits with 0 before a call that succeeds",
                 name(Setting::CustomFault)
             ),
+            // A cluster file only gets a note, so that it keeps its verdict of earlier releases.
+            None if settings.front_end == FrontEnd::Builder
+                && let Some(reason) = totals.statistics.untested_custom_fault() =>
+            {
+                reason
+            }
             None if let Some(server) = never_upgraded => format!(
                 "the `upgrade` of {server} never runs: that needs a fault which restarts it"
             ),
             None if let Some(server) = never_absent => format!(
-                "{server} stays down in no run: `{}` needs three seeds for every two servers",
+                "{server} stays down in no run: `{}` needs three seeds for every two servers, and \
+                 a call that succeeds after the loss",
                 name(Setting::MayStayDown)
             ),
             Some(Nemesis::DiskError) => NO_DISK_ERROR.to_owned(),
@@ -390,6 +434,13 @@ impl Summarize for Test {
             counts.unable_to_write.notes(|name| format!("the last writes of {name} all fail")),
         );
         notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
+        if summary.verdict() == Verdict::Holds {
+            notes.extend(counts.untested_custom_fault());
+            if summary.settings.long_faults && counts.longest_fault < *LENGTHS.start() {
+                let note = "no long fault is tested: only the seeds 2, 6, 10 and so on have one";
+                notes.push(note.to_owned());
+            }
+        }
         let untested = counts.assertions.iter().filter(|(_, runs)| **runs == 0);
         let untested = Vec::from_iter(untested.map(|(message, _)| format!("\"{message}\"")));
         if !untested.is_empty() {

@@ -136,7 +136,11 @@ impl Simulation<'_> {
                 self.end_user_fault(node, self.cluster.tasks.faults[index].undo.get(node))?
             }
             Fault::Stop(node) if !self.is_kept_stopped(node) => {
-                self.end_user_fault(node, None).and_then(|()| self.start(node))?
+                let is_stopping = self.machines[node].life.is_up();
+                self.end_user_fault(node, None)?;
+                // The stop explains no exit of the process that follows a killed one.
+                self.machines[node].may_stop_until.take_if(|_| !is_stopping);
+                self.start(node)?;
             }
             _ => {}
         }
