@@ -291,3 +291,27 @@ fn one_custom_fault_is_no_evidence_of_another() {
     assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
     assert!(report.to_string().contains("`compact` never takes effect"), "{report}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_upgrade_in_a_crash_loop_is_no_pass() {
+    let failing = Program::blocking(|node| {
+        let _listener = std::net::TcpListener::bind(node.listen_address());
+        std::thread::sleep(SECOND / 3);
+        Err::<(), _>("the format is unknown")
+    });
+    let server = Server::new(["s2"], Program::new(echo)).port(PORT).on_exit(OnExit::Restart);
+    let cluster = with_echo().server(server.upgrade(failing)).spare("s1").recovery(5 * SECOND);
+    let report = cluster.faults([Fault::Stop]).simulate(0..1);
+    assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
+    let text = report.to_string();
+    assert!(text.contains("s2 ends in a crash loop") && !text.contains("comes back"), "{text}");
+}
+
+#[test]
+fn a_pass_names_a_new_server_that_no_call_reaches() {
+    let late = Server::new(["late"], Program::new(echo)).port(PORT).joins_at(SECOND);
+    let report = with_echo().server(late).simulate(0..1);
+    assert!(report.to_string().contains("no successful call has reached late"), "{report}");
+    report.assert_holds();
+}

@@ -223,3 +223,40 @@ fn the_loss_of_a_server_after_the_script_tests_nothing() {
     assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
     assert!(report.to_string().contains("s2 stays down in no run"), "{report}");
 }
+
+#[test]
+fn a_script_tests_only_the_faults_and_upgrades_before_its_last_answer() {
+    for (asks_again, verdict) in [(false, Verdict::Vacuous), (true, Verdict::Holds)] {
+        let upgraded = Server::new(["s3"], Program::new(publisher)).port(PORT);
+        let paused = pair().server(Server::new(["s3"], Program::new(publisher)));
+        for cluster in [
+            paused.faults([Fault::Pause]),
+            pair().server(upgraded.upgrade(Program::new(publisher))),
+        ] {
+            let cluster = cluster.script(async move |script| {
+                ask("").await.unwrap();
+                script.crash("s3");
+                script.start("s3");
+                sleep(3 * SECOND).await;
+                if asks_again {
+                    ask("").await.unwrap();
+                }
+            });
+            let report = cluster.latency(Duration::ZERO).simulate(0..1);
+            assert_eq!(report.verdict(), verdict, "{report}");
+        }
+    }
+}
+
+#[test]
+fn a_pass_says_who_has_published_and_that_the_script_has_no_answer() {
+    let cluster = pair().servers(["s3"], PORT, async |node| {
+        node.publish(0);
+        publisher(node).await;
+    });
+    let report = cluster.invariant::<u8>("any", |_| true).blocking_script(|_| ()).simulate(0..1);
+    for text in ["checked the values of s3\n", "no server answers the script"] {
+        assert!(report.to_string().contains(text), "{report}");
+    }
+    report.assert_holds();
+}

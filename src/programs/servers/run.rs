@@ -173,6 +173,10 @@ pub struct Run {
     /// The positions at which the faults of the script begin.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub scripted: BTreeSet<u64>,
+    /// If only the script checks the run, when data has last reached it, or else 0. Its return
+    /// shows nothing about later faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_answer: Option<Time>,
     /// The first client with its own history that had not exited when the run ended.
     pub unfinished: Option<usize>,
     /// A client with its own history whose last calls fail, but perhaps only because a server has
@@ -215,6 +219,9 @@ pub struct Run {
     /// The servers that are down at the end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub down: Vec<usize>,
+    /// The servers that still fail after each start at the end.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub looping: Vec<usize>,
     /// The crash points that the nodes have reached.
     #[serde(skip)]
     pub points: RunPoints,
@@ -313,7 +320,8 @@ impl Call {
 impl Run {
     /// The faults whose effects a call could show. Such a fault has hit a node or a packet, and a
     /// call has succeeded that began after the fault did, or after the restart if the fault kills a
-    /// node that restarts. The faults of the script are left out.
+    /// node that restarts. The faults of the script are left out. If only a script checks the run,
+    /// the fault must also come between its start and its last answer.
     pub fn tested_faults(&self) -> Vec<&Fault> {
         let successes = self.calls.iter().filter(|call| call.has_succeeded());
         let last_success = successes.map(|call| call.invoked.position).max().unwrap_or(0);
@@ -324,7 +332,11 @@ impl Run {
             let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
             let has_hit = !may_miss || self.hits.contains(&begin.timestamp.position);
             let is_random = !self.scripted.contains(&begin.timestamp.position);
-            (is_random && has_hit && since.position < last_success).then_some(fault)
+            let is_seen = self.last_answer.is_none_or(|last| {
+                self.origin <= begin.timestamp.time && since.time < last
+                    || matches!(fault, Fault::ClockSkew { .. })
+            });
+            (is_random && has_hit && is_seen && since.position < last_success).then_some(fault)
         });
         tested.collect()
     }
@@ -413,9 +425,9 @@ impl Run {
         self.ended_faults().filter(|it| it.end - it.start >= *LENGTHS.start())
     }
 
-    /// The time at which the last successful call has ended.
+    /// The time at which the last successful call has ended, or that of the `last_answer`.
     pub fn last_success(&self) -> Option<Time> {
-        self.calls.iter().rfind(|call| call.has_succeeded()).map(Call::last_time)
+        self.last_answer.or(self.calls.iter().rfind(|it| it.has_succeeded()).map(Call::last_time))
     }
 
     /// The length of the longest fault after which a call has succeeded, or else 0.
@@ -478,7 +490,7 @@ impl Run {
             .chain(self.traffic.capture().events.into_iter().flat_map(|event| event.link))
             .chain(self.failed_node)
             .chain(self.not_undone)
-            .chain(self.unstopped.iter().chain(&self.down).copied())
+            .chain(self.unstopped.iter().chain(&self.down).chain(&self.looping).copied())
             .chain(
                 self.unreached
                     .iter()

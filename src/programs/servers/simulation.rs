@@ -582,6 +582,8 @@ impl<'a> Simulation<'a> {
         if self.test.revision >= Revision::LongFaults {
             let is_down = |it: &usize| !self.machines[*it].life.is_up();
             self.run.down = self.cluster.servers().filter(is_down).collect();
+            self.run.looping =
+                self.cluster.servers().filter(|it| self.is_in_crash_loop(*it)).collect();
         }
         for node in 0..self.machines.len() {
             self.flush_log(node);

@@ -107,6 +107,15 @@ pub struct Statistics {
     /// The servers that have exited by themselves.
     #[serde(default)]
     exited: ByNode,
+    /// The servers that are in a crash loop at the end.
+    #[serde(default)]
+    looping: ByNode,
+    /// The script, if it passes by an invariant without an answer of any server.
+    #[serde(default)]
+    unanswered_script: ByNode,
+    /// The nodes whose values an invariant has checked.
+    #[serde(default)]
+    publishers: ByNode,
     /// The clients that have exited before their last step.
     #[serde(default)]
     left: ByNode,
@@ -154,18 +163,25 @@ pub struct Statistics {
 impl Statistics {
     /// Counts the faults of a run that holds, and what they have done to the servers.
     fn count_evidence(&mut self, test: &Test, Trace { plan, run, .. }: &Trace) {
-        let (cluster, events) = (&test.cluster, run.events.iter().map(|timed| &timed.event));
+        let (cluster, last_success) = (&test.cluster, run.last_success());
         let of_run =
             |nodes: &mut dyn Iterator<Item = usize>| ByNode::of_run(cluster, nodes, plan.seed);
-        let upgrades = events.filter(|it| matches!(it, Event::Restart { is_upgrade: true, .. }));
         self.longest_fault = run.longest_fault();
-        self.upgraded = of_run(&mut upgrades.flat_map(Event::nodes));
-        // A script may have returned before the server is lost.
-        let mut lost = run
-            .killed_for_good()
-            .into_iter()
-            .filter_map(|(node, time)| (Some(time) < run.last_success()).then_some(node));
-        self.stayed_down = of_run(&mut lost);
+        self.looping = of_run(&mut run.looping.iter().copied());
+        self.unanswered_script =
+            of_run(&mut cluster.script().into_iter().filter(|_| run.are_servers_unheard));
+        self.publishers = of_run(&mut run.events.iter().filter_map(|timed| match timed.event {
+            Event::Publishes { node, .. } if !test.invariants.is_empty() => Some(node),
+            _ => None,
+        }));
+        // A script may be done before a server is upgraded or lost.
+        let seen = run.events.iter().take_while(|it| Some(it.timestamp.time) <= last_success);
+        self.upgraded = of_run(&mut seen.filter_map(|timed| match timed.event {
+            Event::Restart { node, is_upgrade: true } if !run.looping.contains(&node) => Some(node),
+            _ => None,
+        }));
+        let lost = run.killed_for_good().into_iter().filter(|(_, time)| Some(*time) < last_success);
+        self.stayed_down = of_run(&mut lost.map(|(node, _)| node));
         if cluster.tasks.faults.len() > 1 && test.settings.nemesis.contains(&Nemesis::Command) {
             let tested = run.tested_faults();
             for (own, fault) in cluster.tasks.faults.iter().enumerate() {
@@ -205,6 +221,9 @@ impl totals::Statistics for Statistics {
         add(&mut self.scripted, next.scripted);
         self.exited.add(next.exited);
         self.left.add(next.left);
+        self.looping.add(next.looping);
+        self.unanswered_script.add(next.unanswered_script);
+        self.publishers.add(next.publishers);
         self.upgraded.add(next.upgraded);
         self.stayed_down.add(next.stayed_down);
         self.stopped.add(next.stopped);
@@ -277,7 +296,7 @@ impl Summarize for Test {
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
             scripted: run.scripted.len() as u64,
             runs_with_recovery: 1,
-            runs_with_all_servers: run.down.is_empty().into(),
+            runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),
             ..Statistics::default()
         };
         let mut totals = Totals {
@@ -355,7 +374,8 @@ impl Summarize for Test {
                 reason
             }
             None if let Some(server) = never_upgraded => format!(
-                "the `upgrade` of {server} never runs: that needs a fault which restarts it"
+                "the `upgrade` of {server} is never tested: a fault must restart it before a call \
+                 that succeeds, and it must then stay up"
             ),
             None if let Some(server) = never_absent => format!(
                 "{server} stays down in no run: `{}` needs three seeds for every two servers, and \
@@ -399,8 +419,11 @@ impl Summarize for Test {
             .statistics
             .unstopped
             .notes(|name| format!("{name} has not exited after a signal to stop"));
+        let looping =
+            totals.statistics.looping.notes(|name| format!("{name} ends in a crash loop"));
         own.into_iter()
             .flatten()
+            .chain(looping)
             .chain(left)
             .chain(unflushed)
             .chain(unstopped.filter(|_| totals.ending.is_none()))
@@ -433,6 +456,7 @@ impl Summarize for Test {
         notes.extend(
             counts.unable_to_write.notes(|name| format!("the last writes of {name} all fail")),
         );
+        notes.extend(counts.unanswered_script.notes(|_| "no server answers the script".into()));
         notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
         if summary.verdict() == Verdict::Holds {
             notes.extend(counts.untested_custom_fault());
@@ -475,6 +499,10 @@ impl Summarize for Test {
             lines.push(format!("the longest fault lasts {}{servers}", time::shown(longest)));
         }
         lines.extend(totals.points.line());
+        let publishers = Vec::from_iter(totals.statistics.publishers.0.keys().cloned()).join(", ");
+        if !publishers.is_empty() {
+            lines.push(format!("the invariants have checked the values of {publishers}"));
+        }
         lines.extend(totals.statistics.upgraded.notes(|name| format!("{name} is upgraded")));
         lines.extend(totals.statistics.stayed_down.notes(|name| format!("{name} stays down")));
         if unsynced > 0 {

@@ -51,11 +51,14 @@ impl Simulation<'_> {
         reached.into_iter().for_each(|server| self.machines[server].is_reached = true);
     }
 
-    /// The servers that have restarted, and that no successful call has reached since. No call
-    /// needs to reach a worker.
+    /// The servers that have restarted or joined, and that no successful call has reached since.
+    /// No call needs to reach a worker.
     pub(super) fn unreached_servers(&self) -> Vec<usize> {
-        let is_unreached =
-            |it: &usize| self.machines[*it].starts > 1 && !self.machines[*it].is_reached;
+        let is_unreached = |it: &usize| {
+            let is_late =
+                self.machines[*it].starts > 1 || self.cluster.nodes[*it].joins_at().is_some();
+            is_late && !self.machines[*it].is_reached
+        };
         let serves = |it: &usize| {
             self.cluster.nodes[*it].server().is_some_and(|it| it.port.is_some() || it.log.is_some())
         };

@@ -209,6 +209,8 @@ impl Simulation<'_> {
                 self.kill(node);
             }
             OnExit::Restart => {
+                let failures = &mut self.machines[node].failures;
+                *failures = [failures[1], (*failure != Failure::Exited(0)).then_some(self.now)];
                 self.await_readiness(node);
                 self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
             }
@@ -218,6 +220,16 @@ impl Simulation<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the server `node` has failed twice since the faults, and its latest process has
+    /// neither served a call nor clearly outlived the one before.
+    pub(super) fn is_in_crash_loop(&self, node: usize) -> bool {
+        let machine = &self.machines[node];
+        let [Some(earlier), Some(last)] = machine.failures else { return false };
+        earlier >= self.run.end_of_faults().unwrap_or(0).max(self.run.origin)
+            && self.now - last <= 2 * (last - earlier)
+            && !machine.is_reached
     }
 
     /// Whether an exit of the server `node` is judged. Before its first readiness, the load and any

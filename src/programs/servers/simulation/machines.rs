@@ -80,6 +80,8 @@ pub struct Machine {
     pub is_reached: bool,
     /// The time up to which a fault of the user explains a clean exit of the server.
     pub may_stop_until: Option<Time>,
+    /// When the server has exited with an error and was to be restarted, the last two times.
+    pub failures: [Option<Time>; 2],
     /// The tasks that the machine is to run, of which the first one is running.
     pub jobs: VecDeque<Job>,
     /// Whether the server has been ready at any time in the run.
@@ -167,6 +169,7 @@ impl Machine {
             last_harmless_denial: None,
             is_reached: false,
             may_stop_until: None,
+            failures: [None; 2],
             jobs: VecDeque::new(),
             has_been_ready: false,
             has_logged_readiness: false,

@@ -21,6 +21,8 @@ impl Simulation<'_> {
     /// Schedules the start of the script's `node` for the beginning of the load.
     pub(super) fn schedule_script(&mut self, node: usize) {
         self.machines[node].life.change(Transition::Schedule);
+        let is_alone = self.cluster.has_only_script() && self.test.invariants.is_empty();
+        self.run.last_answer = is_alone.then_some(0);
         self.schedule(self.run.origin, Pending::Start { node });
         self.schedule(self.deadline_of_script(0), Pending::ScriptTimeout { node });
     }
@@ -39,6 +41,16 @@ impl Simulation<'_> {
             let life = &self.machines[node].life;
             life.is_scheduled() && !life.has_left()
         })
+    }
+
+    /// Notes that a packet with data arrives at `node`.
+    pub(super) fn note_data_for(&mut self, node: usize) {
+        if self.run.last_answer.is_some()
+            && self.cluster.script() == Some(node)
+            && self.is_script_running()
+        {
+            self.run.last_answer = Some(self.now);
+        }
     }
 
     /// Ends the run if the script is late, even after the backoffs that long faults have caused.
