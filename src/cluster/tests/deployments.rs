@@ -315,3 +315,10 @@ fn a_pass_names_a_new_server_that_no_call_reaches() {
     assert!(report.to_string().contains("no successful call has reached late"), "{report}");
     report.assert_holds();
 }
+
+#[test]
+#[should_panic = "The nodes' date is"]
+fn steps_that_fail_before_any_packet_get_the_hint_on_the_date() {
+    let cluster = quick().blocking_clients(1, |steps| steps.for_each(|it| it.fail("too early")));
+    cluster.simulate(0..1).assert_holds();
+}

@@ -76,7 +76,9 @@ fn the_recovery_waits_for_the_script_and_ends_its_faults() {
         })
     };
     with_script(20).simulate(0..1).assert_holds();
-    with_script(1_000).simulate(0..1).assert_violated(property::STEPS_END);
+    let report = with_script(1_000).simulate(0..1);
+    assert!(report.to_string().contains("has not ended \"s1 crashes\""), "{report}");
+    report.assert_violated(property::STEPS_END);
 }
 
 #[test]
@@ -127,6 +129,7 @@ fn a_script_fails_as_a_client_does() {
     cluster.simulate(0..1).assert_violated(property::CLIENTS_EXIT_WITH_0);
     let idle = pair().blocking_script(|_| ()).simulate(0..1);
     assert_eq!(idle.verdict(), Verdict::Vacuous, "{idle}");
+    assert!(idle.to_string().contains("no server answers the script"), "{idle}");
 }
 
 #[test]

@@ -132,9 +132,8 @@ pub fn members(file: &File, front_end: FrontEnd) -> Result<Vec<Member<'_>>, Stri
                 FrontEnd::CommandLine => {
                     format!("the file needs a `[[{table}]]`, and each needs `names`")
                 }
-                FrontEnd::Builder => {
-                    format!("a cluster needs a {table}, and each of its programs needs a node")
-                }
+                FrontEnd::Builder if groups.is_empty() => format!("a cluster needs a {table}"),
+                FrontEnd::Builder => format!("each program of a {table} needs a node"),
             });
         }
         for group in groups {

@@ -24,7 +24,9 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
         None => Ok(match of_calls(test, run)? {
             Verdict::Vacuous { reason, kind } if kind != Skip::FaultNeverHappens => {
                 let mut sentences = [vec![reason], run.obstacles(&test.cluster)].concat();
-                if run.packets > 0 && run.calls.iter().all(|call| call.outcome() != Outcome::Ok) {
+                let has_tried =
+                    run.packets > 0 || run.calls.iter().any(|it| it.outcome() == Outcome::Failed);
+                if has_tried && run.calls.iter().all(|call| call.outcome() != Outcome::Ok) {
                     sentences.push(format!(
                         "The nodes' date is {}: if a certificate or a token is not valid then, \
                          set `date`",
@@ -162,7 +164,10 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     // The judge of an object's history has its own rules of evidence.
     let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
     if run.are_servers_unheard && test.cluster.object.is_none() && !has_only_invariants {
-        let reason = "calls succeed, but no server has answered a client since its last start";
+        let reason = match test.cluster.has_only_script() {
+            true => "no server answers the script",
+            false => "calls succeed, but no server has answered a client since its last start",
+        };
         return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
     }
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();

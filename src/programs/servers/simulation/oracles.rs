@@ -123,7 +123,7 @@ impl Simulation<'_> {
             return stop;
         }
         self.run.failed_node = Some(client);
-        let reason = match self.do_all_threads_wait() {
+        let mut reason = match self.do_all_threads_wait() {
             true => format!(
                 "{what}. All threads wait without a timeout, as after a deadlock or a lost wake-up."
             ),
@@ -132,6 +132,10 @@ impl Simulation<'_> {
                  wake up. If {name} only needs longer, raise the step timeout."
             ),
         };
+        for (_, fault) in &self.scripted {
+            reason +=
+                &format!(" The script has not ended \"{}\".", fault.description(self.cluster));
+        }
         Stop::Violated(Violation::new(STEPS_END, reason, call))
     }
 }
