@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
-use seedbed_cluster::{Cluster, Fault, Node, Verdict, property};
+use seedbed_cluster::{Cluster, Fault, LatencyDistribution, Node, Verdict, property};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
@@ -199,4 +199,22 @@ fn a_slow_link_delays_packets_and_loses_none() {
     // A connection and a request take two round trips.
     run(5 * SECOND).assert_holds();
     run(SECOND).assert_panics("it is late");
+}
+
+#[test]
+#[ignore = "slow"]
+#[should_panic = "script -> s1 (lost): deposit"]
+fn a_request_that_a_reset_overtakes_is_listed_as_lost() {
+    // The request travels for a second, and only a reset in that time fails the script.
+    let cluster = counter().latency(SECOND).latency_distribution(LatencyDistribution::Constant);
+    let cluster = cluster.faults([Fault::Reset]).duration(6 * SECOND).fault_interval(3 * SECOND);
+    let cluster = cluster.script(async |_| {
+        if let Ok(mut stream) = TcpStream::connect(("s1", PORT)).await {
+            let begin = Instant::now();
+            _ = stream.write_all(b"deposit").await;
+            _ = stream.read_u8().await;
+            assert!(!(SECOND / 100..SECOND).contains(&begin.elapsed()));
+        }
+    });
+    cluster.simulate(0..20).assert_holds();
 }

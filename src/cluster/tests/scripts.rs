@@ -263,3 +263,17 @@ fn a_pass_says_who_has_published_and_that_the_script_has_no_answer() {
     }
     report.assert_holds();
 }
+
+#[test]
+#[should_panic = "script -> s1: deposit"]
+fn later_traffic_leaves_the_first_request_after_a_fault_in_the_listing() {
+    let cluster = pair().script::<()>(async |script| {
+        script.pause("s1");
+        ask("deposit").await;
+        for _ in 0..20 {
+            ask_at("s2", "other").await;
+        }
+        panic!("it is wrong");
+    });
+    cluster.simulate(0..1).assert_holds();
+}

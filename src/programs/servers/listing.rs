@@ -29,6 +29,8 @@ const PREEMPTIONS_MAX: usize = 8;
 const VALUES_MAX: usize = 20;
 /// The number of events of the traffic that a listing has without `--full`.
 const TRAFFIC_MAX: usize = 30;
+/// The number of further events that it has from the first fault on.
+const TRAFFIC_AFTER_FAULT: usize = 10;
 /// The number of last lines of the failed node's log that a listing has.
 const LOG_TAIL: usize = 15;
 /// The most characters of a value that a listing shows.
@@ -173,7 +175,7 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
 }
 
 /// The items for the traffic of the selected nodes. Without `--full`, these are the last events up
-/// to the violation, and the messages of clients take precedence.
+/// to the violation and the first after a fault, and the messages of clients take precedence.
 fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<Item> {
     let Capture { mut events, is_partial } = trace.run.traffic.capture();
     events.retain(|event| selection.node.is_none_or(|node| event.link.contains(&node)));
@@ -189,7 +191,11 @@ fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Ve
             let excess = events.len() - TRAFFIC_MAX;
             events.extract_if(.., |event| is_omitted(event)).take(excess).for_each(drop);
         }
-        events.drain(..events.len().saturating_sub(TRAFFIC_MAX));
+        let last = events.split_off(events.len().saturating_sub(TRAFFIC_MAX));
+        let fault = trace.run.events.iter().find(|it| matches!(it.event, Event::FaultBegins(_)));
+        events.retain(|event| fault.is_some_and(|it| it.timestamp.position <= event.after));
+        events.truncate(TRAFFIC_AFTER_FAULT);
+        events.extend(last);
     }
     let note = match count - events.len() {
         _ if is_partial => Some("... only a part of the traffic is recorded".to_owned()),

@@ -17,7 +17,8 @@ const BYTES_MAX: usize = 64 << 20;
 /// What becomes of a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    Arrives,
+    /// The packet arrives at this time.
+    Arrives(Time),
     /// A fault drops the packet, or its receiver has no power.
     IsLost,
     /// The packet is a reset that a fault has forged.

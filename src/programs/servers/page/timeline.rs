@@ -220,7 +220,8 @@ impl Timeline<'_> {
         if events.len() > ARROWS_MAX {
             events.retain(|it| it.link.iter().any(|node| self.cluster.clients().contains(node)));
         }
-        for event in events.iter().filter(|_| events.len() <= ARROWS_MAX) {
+        // The messages nearest to the violation get the room for their labels first.
+        for event in events.iter().rev().filter(|_| events.len() <= ARROWS_MAX) {
             let [Some(from), Some(to)] = event.link.map(|it| self.y(Some(it))) else { continue };
             let class = match event.kind {
                 Kind::Sends { is_lost: false, .. } | Kind::Resumes => "message",

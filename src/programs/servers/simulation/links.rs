@@ -205,8 +205,8 @@ impl Simulation<'_> {
     /// Schedules the arrivals of a packet, which is the rest of a segment if `is_rest`.
     fn transmit(&mut self, link @ [_, node]: Link, time: Time, (packet, is_rest): (&Packet, bool)) {
         let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
-        let is_lost = arrivals.is_empty() || self.machines[node].interface.is_none();
-        self.capture(link, packet, if is_lost { Fate::IsLost } else { Fate::Arrives });
+        let arrival = arrivals.first().filter(|_| self.machines[node].interface.is_some());
+        self.capture(link, packet, arrival.map_or(Fate::IsLost, |time| Fate::Arrives(*time)));
         let is_by_script =
             self.scripted.iter().filter_map(|(_, it)| it.links()).any(|it| it.contains(&link));
         hit.filter(|_| !is_by_script).into_iter().for_each(|kind| self.note_hit(kind));

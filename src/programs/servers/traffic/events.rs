@@ -87,7 +87,7 @@ struct Flow {
 impl Flow {
     /// Notes a segment that the peer must acknowledge.
     fn note_delivery(&mut self, sequence: u64, fate: Fate) -> Option<Kind> {
-        if fate == Fate::Arrives {
+        if matches!(fate, Fate::Arrives(_)) {
             return self.lost.take_if(|lost| *lost >= sequence).map(|_| Kind::Resumes);
         }
         let is_first = self.lost.is_none();
@@ -102,9 +102,21 @@ struct Connection {
     /// The flow from the lower address, and that from the higher one.
     flows: [Flow; 2],
     is_reset: bool,
+    /// The messages that are on their way: the index of each one's event, and when it arrives.
+    in_flight: Vec<(usize, Time)>,
 }
 
 impl Connection {
+    /// Marks those `events` as lost whose messages are overtaken by `sent`, if that is forged.
+    fn note_overtaken(&mut self, sent: &Sent, events: &mut [WireEvent]) {
+        self.in_flight.retain(|(_, arrival)| *arrival > sent.time);
+        for (index, _) in self.in_flight.iter().filter(|_| sent.fate == Fate::IsForged) {
+            if let WireEvent { kind: Kind::Sends { is_lost, .. }, link, .. } = &mut events[*index] {
+                *is_lost |= *link == sent.link;
+            }
+        }
+    }
+
     /// What `segment`, which is that of the packet `sent`, does to this connection.
     fn follow(&mut self, sent: &Sent, segment: &Segment) -> Vec<Kind> {
         let [low, high] = &mut self.flows;
@@ -174,8 +186,13 @@ impl Capture {
                 events.pop_if(|it: &mut WireEvent| {
                     fate == Fate::IsForged && *it == WireEvent { link: it.link, ..stall }
                 });
-                let kinds = connection.follow(sent, segment).into_iter();
-                events.extend(kinds.map(|kind| event(Some(connection.number), kind)));
+                connection.note_overtaken(sent, &mut events);
+                for kind in connection.follow(sent, segment) {
+                    if let (Kind::Sends { .. }, Fate::Arrives(arrival)) = (&kind, fate) {
+                        connection.in_flight.push((events.len(), arrival));
+                    }
+                    events.push(event(Some(connection.number), kind));
+                }
             } else if let Some(line) = first_line(packet.data()) {
                 events.push(event(None, Kind::Sends { line, is_lost: fate == Fate::IsLost }));
             }
