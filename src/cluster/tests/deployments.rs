@@ -309,6 +309,19 @@ fn an_upgrade_in_a_crash_loop_is_no_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn an_upgrade_that_keeps_exiting_without_an_error_is_no_pass() {
+    let exiting = Program::blocking(|node| {
+        let _listener = std::net::TcpListener::bind(node.listen_address());
+        std::thread::sleep(SECOND / 3);
+    });
+    let server = Server::new(["s2"], Program::new(echo)).port(PORT).on_exit(OnExit::Restart);
+    let cluster = with_echo().server(server.upgrade(exiting)).spare("s1");
+    let report = cluster.faults([Fault::Stop]).simulate(0..6);
+    assert_eq!(report.verdict(), Verdict::Vacuous, "{report}");
+}
+
+#[test]
 fn a_pass_names_a_new_server_that_no_call_reaches() {
     let late = Server::new(["late"], Program::new(echo)).port(PORT).joins_at(SECOND);
     let report = with_echo().server(late).simulate(0..1);

@@ -277,3 +277,20 @@ fn later_traffic_leaves_the_first_request_after_a_fault_in_the_listing() {
     });
     cluster.simulate(0..1).assert_holds();
 }
+
+#[test]
+fn an_invariant_tests_only_the_faults_before_its_last_value() {
+    for (values, verdict) in [(1, Verdict::Vacuous), (30, Verdict::Holds)] {
+        let cluster = pair().servers(["s3"], PORT, async move |node| {
+            let _listener = std::net::TcpListener::bind(node.listen_address());
+            for value in 0..values {
+                node.publish(value);
+                sleep(SECOND / 10).await;
+            }
+            std::future::pending::<()>().await;
+        });
+        let cluster = cluster.invariant::<u8>("any", |_| true).faults([Fault::Pause]);
+        let report = cluster.script(async |_| sleep(3 * SECOND).await).simulate(0..1);
+        assert_eq!(report.verdict(), verdict, "{report}");
+    }
+}

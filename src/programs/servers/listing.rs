@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::Trace;
 use super::cluster::Cluster;
+use super::faults::Fault;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
 use super::traffic::{Capture, Kind, WireEvent};
 use crate::harness::aim;
@@ -192,7 +193,11 @@ fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Ve
             events.extract_if(.., |event| is_omitted(event)).take(excess).for_each(drop);
         }
         let last = events.split_off(events.len().saturating_sub(TRAFFIC_MAX));
-        let fault = trace.run.events.iter().find(|it| matches!(it.event, Event::FaultBegins(_)));
+        let fault = trace.run.events.iter().find(|timed| match &timed.event {
+            // The skew of a clock is there from the start.
+            Event::FaultBegins(fault) => !matches!(fault, Fault::ClockSkew { .. }),
+            _ => false,
+        });
         events.retain(|event| fault.is_some_and(|it| it.timestamp.position <= event.after));
         events.truncate(TRAFFIC_AFTER_FAULT);
         events.extend(last);

@@ -173,8 +173,8 @@ pub struct Run {
     /// The positions at which the faults of the script begin.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub scripted: BTreeSet<u64>,
-    /// If only the script checks the run, when data has last reached it, or else 0. Its return
-    /// shows nothing about later faults.
+    /// For a script without clients, the time of its last answered request or of the last value
+    /// for an invariant, or else 0. The script's return shows nothing about later faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_answer: Option<Time>,
     /// The first client with its own history that had not exited when the run ended.
@@ -187,7 +187,7 @@ pub struct Run {
     /// left out if its server is down for good.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unserved: Vec<usize>,
-    /// The servers that no successful call has reached after their last restart.
+    /// The servers that no successful call has reached after their last restart or their join.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<usize>,
     /// Whether no client has heard from any server since that server's last start.
@@ -332,11 +332,11 @@ impl Run {
             let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
             let has_hit = !may_miss || self.hits.contains(&begin.timestamp.position);
             let is_random = !self.scripted.contains(&begin.timestamp.position);
-            let is_seen = self.last_answer.is_none_or(|last| {
+            let is_seen = self.last_answer.map_or(since.position < last_success, |last| {
                 self.origin <= begin.timestamp.time && since.time < last
                     || matches!(fault, Fault::ClockSkew { .. })
             });
-            (is_random && has_hit && is_seen && since.position < last_success).then_some(fault)
+            (is_random && has_hit && is_seen).then_some(fault)
         });
         tested.collect()
     }
@@ -373,6 +373,19 @@ impl Run {
     pub fn ends_with_exit_of(&self, node: usize) -> bool {
         let last = self.events.last().map(|timed| &timed.event);
         matches!(last, Some(Event::Exit { node: exited, .. }) if *exited == node)
+    }
+
+    /// Whether the server `node` is in a crash loop, or has exited by itself since its upgrade and
+    /// has served no call since its last start.
+    pub fn may_keep_failing(&self, node: usize) -> bool {
+        let is_exit = |timed: &TimedEvent| match timed.event {
+            Event::Exit { node: exited, is_requested: false, .. } => exited == node,
+            _ => false,
+        };
+        let is_silent = self.unreached.contains(&node) || self.down.contains(&node);
+        let upgrade = Event::Restart { node, is_upgrade: true };
+        let mut later = self.events.iter().skip_while(|timed| timed.event != upgrade);
+        self.looping.contains(&node) || is_silent && later.any(is_exit)
     }
 
     /// The positions of the events at which a node publishes a value.

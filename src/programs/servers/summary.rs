@@ -177,7 +177,7 @@ impl Statistics {
         // A script may be done before a server is upgraded or lost.
         let seen = run.events.iter().take_while(|it| Some(it.timestamp.time) <= last_success);
         self.upgraded = of_run(&mut seen.filter_map(|timed| match timed.event {
-            Event::Restart { node, is_upgrade: true } if !run.looping.contains(&node) => Some(node),
+            Event::Restart { node, is_upgrade: true } if !run.may_keep_failing(node) => Some(node),
             _ => None,
         }));
         let lost = run.killed_for_good().into_iter().filter(|(_, time)| Some(*time) < last_success);
@@ -450,7 +450,7 @@ impl Summarize for Test {
         notes.extend(counts.stopped.notes(|name| format!("{name} has stopped {cause}")));
         notes.extend(
             counts.unreached.notes(|name| {
-                format!("no successful call has reached {name} after its last restart")
+                format!("no successful call has reached {name} after its last start")
             }),
         );
         notes.extend(
@@ -461,7 +461,8 @@ impl Summarize for Test {
         if summary.verdict() == Verdict::Holds {
             notes.extend(counts.untested_custom_fault());
             if summary.settings.long_faults && counts.longest_fault < *LENGTHS.start() {
-                let note = "no long fault is tested: only the seeds 2, 6, 10 and so on have one";
+                let note = "no long fault is tested: only the seeds 2, 6, 10 and so on have one, \
+                            and a call must succeed after it";
                 notes.push(note.to_owned());
             }
         }

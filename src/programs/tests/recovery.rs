@@ -316,6 +316,6 @@ fn a_pass_names_the_servers_that_it_says_little_about() {
     let gone = with_script("echo up; sleep 0.5", "ready.log = 'up'\non-exit = 'stay-down'");
     assert!(passes(gone, "").contains("s2 has exited in 1 run"));
     let printed = passes(with_script("echo up; sleep 1000", "ready.log = 'up'"), "--nemesis crash");
-    assert!(printed.contains("has reached s2 after its last restart"), "{printed}");
+    assert!(printed.contains("has reached s2 after its last start"), "{printed}");
     assert!(!printed.contains("has reached s1") && !printed.contains("has exited"), "{printed}");
 }

@@ -20,8 +20,13 @@ impl Contacts {
         *last = has_data.then_some(now).or(*last);
     }
 
+    /// When data has last been sent over `link`.
+    pub fn last_data(&self, link: Link) -> Option<Time> {
+        *self.last_data.get(&link)?
+    }
+
     fn has_sent_data_since(&self, link: Link, since: Time) -> bool {
-        self.last_data.get(&link).is_some_and(|last| *last >= Some(since))
+        self.last_data(link) >= Some(since)
     }
 }
 

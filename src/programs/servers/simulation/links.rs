@@ -132,9 +132,7 @@ impl Simulation<'_> {
         let Some(interface) = self.machines[node].interface.clone() else { return };
         interface.advance_to(self.now * NANOSECONDS);
         if let Some(packet) = packet {
-            if !packet.data().is_empty() {
-                self.note_data_for(node);
-            }
+            self.note_answer(node, &packet);
             interface.receive(packet);
         }
         for (time, packet) in interface.take_sent() {

@@ -29,6 +29,9 @@ impl Published {
 
 impl Simulation<'_> {
     pub(super) fn publish(&mut self, node: usize, value: Value) -> Progress {
+        if !self.test.invariants.is_empty() {
+            self.run.last_answer = self.run.last_answer.map(|_| self.now);
+        }
         if self.machines[node].life.is_up() && self.published.values.get(&node) != Some(&value) {
             self.published.values.insert(node, value.clone());
             self.published.has_changed = true;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_supervisor::network::Packet;
 use serde_json::json;
 
 use super::backoff::BACKOFF_MAX;
@@ -21,8 +22,7 @@ impl Simulation<'_> {
     /// Schedules the start of the script's `node` for the beginning of the load.
     pub(super) fn schedule_script(&mut self, node: usize) {
         self.machines[node].life.change(Transition::Schedule);
-        let is_alone = self.cluster.has_only_script() && self.test.invariants.is_empty();
-        self.run.last_answer = is_alone.then_some(0);
+        self.run.last_answer = self.cluster.has_only_script().then_some(0);
         self.schedule(self.run.origin, Pending::Start { node });
         self.schedule(self.deadline_of_script(0), Pending::ScriptTimeout { node });
     }
@@ -43,13 +43,17 @@ impl Simulation<'_> {
         })
     }
 
-    /// Notes that a packet with data arrives at `node`.
-    pub(super) fn note_data_for(&mut self, node: usize) {
+    /// Notes that `packet` arrives at `node`, if it is an answer to the script. A late answer shows
+    /// nothing of the faults since its request.
+    pub(super) fn note_answer(&mut self, node: usize, packet: &Packet) {
         if self.run.last_answer.is_some()
             && self.cluster.script() == Some(node)
             && self.is_script_running()
+            && !packet.data().is_empty()
+            && let Some(sender) = self.cluster.node_at(packet.from.ip())
         {
-            self.run.last_answer = Some(self.now);
+            let request = self.contacts.last_data([node, sender]).unwrap_or(self.now);
+            self.run.last_answer = self.run.last_answer.max(Some(request));
         }
     }
 
