@@ -4,6 +4,9 @@
 //! run to run. If single steps lead back to the same registers and memory, the thread is in a cycle
 //! that it can't leave by itself. It is left in the least state of that cycle, which does not
 //! depend on when it was interrupted. Otherwise the steps are only a slow way to run it.
+//!
+//! A cycle may take a lock to read its condition, and no other thread could change that if the
+//! thread were left with the lock. So the least state is one of those in which locks seem free.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +17,7 @@ use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 use super::breakpoints::Breakpoints;
 use super::instruction::Flow;
 use super::tracee::Tracee;
+use crate::Rules;
 
 /// The size in bytes of the aligned blocks in which memory is compared.
 const BLOCK: u64 = 64;
@@ -82,6 +86,7 @@ pub(super) enum Probe {
 }
 
 /// One iteration of a loop in which a thread may be spinning.
+#[derive(Default)]
 struct Round {
     /// The registers before each instruction of the iteration.
     states: Vec<State>,
@@ -89,16 +94,36 @@ struct Round {
     blocks: BTreeSet<u64>,
     /// Whether an instruction of the iteration has an operand in readable memory.
     has_operand: bool,
+    /// For the address of each atomic variable, the indices of its atomic instructions.
+    atomics: BTreeMap<u64, Vec<usize>>,
+    /// For the address of each watched variable, its lowest byte before each instruction.
+    values: BTreeMap<u64, Vec<u8>>,
 }
 
-/// Single-steps `tracee` until its registers are as they were, within `reach`.
-/// If they don't recur, the inner error is the result of the probe.
+impl Round {
+    /// The number of watched variables that seem to be held locks before the instruction `index`.
+    fn held_locks(&self, index: usize) -> usize {
+        let is_held = |(address, values): &(&u64, &Vec<u8>)| {
+            let free = match self.atomics.get(address).map(Vec::as_slice) {
+                // A plain store releases such a lock.
+                Some(&[acquisition]) => values.get(acquisition),
+                _ => values.iter().min(),
+            };
+            values.get(index) != free
+        };
+        self.values.iter().filter(is_held).count()
+    }
+}
+
+/// Single-steps `tracee` until its registers are as they were, within `reach`, and reads the
+/// `watched` variables. If the registers don't recur, the inner error is the result of the probe.
 fn go_round(
     tracee: Tracee,
     breakpoints: &Breakpoints,
     reach: Reach<'_>,
+    watched: &[u64],
 ) -> Result<std::result::Result<Round, Probe>> {
-    let mut round = Round { states: Vec::new(), blocks: BTreeSet::new(), has_operand: false };
+    let mut round = Round::default();
     loop {
         let registers = ptrace::getregs(tracee.0)?;
         if round.states.first() == Some(&state(&registers)) {
@@ -114,6 +139,12 @@ fn go_round(
         let Some(instruction) = instruction else { return Ok(Err(Probe::Computes)) };
         round.states.push(state(&registers));
         let operand = instruction.operand_address(&registers);
+        if let Some(address) = operand.filter(|_| instruction.is_atomic()) {
+            round.atomics.entry(address).or_default().push(round.states.len() - 1);
+        }
+        for &address in watched {
+            round.values.entry(address).or_default().push(tracee.read_value(address).unwrap_or(0));
+        }
         round.has_operand =
             round.has_operand || operand.is_some_and(|it| tracee.read(it, 1).is_ok());
         for address in operand.into_iter().chain([registers.rsp]) {
@@ -127,24 +158,31 @@ fn go_round(
 }
 
 /// Finds out whether `tracee` spins in a cycle within `reach`.
-pub(super) fn probe(tracee: Tracee, breakpoints: &Breakpoints, reach: Reach<'_>) -> Result<Probe> {
+pub(super) fn probe(
+    tracee: Tracee,
+    breakpoints: &Breakpoints,
+    reach: Reach<'_>,
+    rules: Rules,
+) -> Result<Probe> {
     let floats = || ptrace::getregset::<NT_PRFPREG>(tracee.0).map(|it| (it.st_space, it.xmm_space));
-    let first = match go_round(tracee, breakpoints, reach)? {
+    let first = match go_round(tracee, breakpoints, reach, &[])? {
         Ok(round) if round.has_operand => round,
         // No other thread could end this loop.
         Ok(_) => return Ok(Probe::Computes),
         Err(probe) => return Ok(probe),
     };
     let (memory, floats_before) = (Spin::of(tracee, &first.blocks), floats()?);
-    match go_round(tracee, breakpoints, reach)? {
-        Ok(second) if second.states == first.states => {}
+    let locks = Vec::from_iter(first.atomics.into_keys().filter(|_| rules >= Rules::V5));
+    let second = match go_round(tracee, breakpoints, reach, &locks)? {
+        Ok(second) if second.states == first.states => second,
         Ok(_) => return Ok(Probe::Computes),
         Err(probe) => return Ok(probe),
-    }
+    };
     if memory.has_changed(tracee) || floats()? != floats_before {
         return Ok(Probe::Computes);
     }
-    let least = (0..first.states.len()).min_by_key(|index| first.states[*index]).unwrap_or(0);
+    let rank = |index: &usize| (second.held_locks(*index), first.states[*index]);
+    let least = (0..first.states.len()).min_by_key(rank).unwrap_or(0);
     for [address, ..] in &first.states[..least] {
         if let Some(status) = breakpoints.step(tracee, *address)? {
             return Ok(Probe::Stopped(status));

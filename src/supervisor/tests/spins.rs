@@ -1,10 +1,11 @@
 //! Threads that spin on memory.
 
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use seedbed_supervisor::{Failure, Process, Switch};
+use seedbed_supervisor::{Failure, Process, Rules, Switch};
 
 use crate::common::{guest, run, under_all_rules};
 
@@ -46,6 +47,41 @@ fn threads_that_spin_for_each_other_take_turns_and_repeat() {
         assert!(one != other && third == spins[0], "{spins:?}");
         (0..3).for_each(|_| assert_eq!(run(&launch), outputs));
     }
+}
+
+#[test]
+fn a_thread_that_spins_through_a_lock_is_left_without_it() {
+    static IS_DONE: Mutex<bool> = Mutex::new(false);
+    let mut launch = guest(|| {
+        thread::spawn(|| {
+            thread::sleep(Duration::from_millis(10));
+            *IS_DONE.try_lock().unwrap() = true;
+        });
+        // The loop begins, at its lowest address, with the lock held.
+        let mut is_done = IS_DONE.lock().unwrap();
+        while !*std::hint::black_box(&*is_done) {
+            drop(is_done);
+            is_done = IS_DONE.lock().unwrap();
+        }
+    });
+    launch.rules = Rules::V5;
+    assert_eq!(run(&launch).last().unwrap().failure, Some(Failure::Exited(0)));
+}
+
+#[test]
+fn a_spin_lock_that_is_1_while_it_is_free_is_left_free() {
+    static LOCK: AtomicU32 = AtomicU32::new(1);
+    let mut launch = guest(|| {
+        thread::spawn(|| {
+            thread::sleep(Duration::from_millis(10));
+            TURN.store(LOCK.load(SeqCst), SeqCst);
+        });
+        while LOCK.fetch_sub(1, SeqCst) == 1 && TURN.load(SeqCst) == 0 {
+            LOCK.store(1, std::sync::atomic::Ordering::Release);
+        }
+    });
+    launch.rules = Rules::V5;
+    assert_eq!(run(&launch).last().unwrap().failure, Some(Failure::Exited(0)));
 }
 
 #[test]

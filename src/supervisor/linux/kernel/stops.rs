@@ -245,7 +245,8 @@ impl Kernel {
             return Ok(Next::Resume(0));
         }
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
-        let probe = spin::probe(tracee, &self.process(process)?.image.breakpoints, reach)?;
+        let rules = self.rules;
+        let probe = spin::probe(tracee, &self.process(process)?.image.breakpoints, reach, rules)?;
         Ok(match probe {
             Probe::Computes => Next::Resume(0),
             Probe::Stopped(status) => Next::Stopped(status),
