@@ -130,6 +130,11 @@ pub(crate) struct PrivateFiles {
     /// The entries of the `overlays` that have been copied to the machine. The host's entry is
     /// hidden from then on, even if the copy is removed.
     pub copied: RefCell<BTreeSet<PathBuf>>,
+    /// Whether the tracer follows the symbolic links in and into the `overlays`. Otherwise Linux
+    /// does, and so a link's target must be copied with all that is in it.
+    pub follows_links: bool,
+    /// Whether the machine may have changed anything in the `overlays`.
+    pub has_changes: Cell<bool>,
     /// The points of the mounts below `/tmp`, which hide both the host's files and the machine's.
     pub mounts_in_tmp: Vec<PathBuf>,
     pub inodes: RefCell<Inodes>,
@@ -197,7 +202,7 @@ impl Namespace {
 
     /// Like [`with_private_files`](Self::with_private_files), but what the machine writes to these
     /// `further` directories of the host is private too. Their paths have no symbolic links. One
-    /// that is in a mount or contains one is left out.
+    /// that is in a mount or contains one is left out. If any is given, `directory` must be new.
     pub fn with_overlays(mut self, directory: &Path, further: &[PathBuf]) -> io::Result<Self> {
         let mut mounts = self.mounts.to_vec();
         for name in ["tmp", "proc", "sys"] {
@@ -228,6 +233,8 @@ impl Namespace {
             directory,
             overlays,
             copied,
+            follows_links: !further.is_empty(),
+            has_changes: Cell::new(false),
             mounts_in_tmp,
             inodes,
             socket_names,

@@ -3,13 +3,14 @@
 use std::ffi::OsStr;
 use std::io::Read;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::unistd::{AccessFlags, access};
 
 use super::PATH_SIZE;
 use crate::linux::kernel::Kernel;
+use crate::linux::kernel::path_requests::Access;
 use crate::linux::kernel::thread::Syscall;
 use crate::linux::tracer_error::{TracerResult, is_exhaustion};
 
@@ -29,8 +30,12 @@ impl Kernel {
         real: &Path,
     ) -> Result<()> {
         let words = interpreter_of(real);
-        let interpreter = words.first().map(|name| Path::new(OsStr::from_bytes(name)));
-        let program = interpreter.map(|path| self.namespace().readable(path));
+        let mut interpreter = words.first().map(|name| PathBuf::from(OsStr::from_bytes(name)));
+        if self.private_files().is_some_and(|private| private.follows_links) {
+            let follow = |path| self.follow_links(call, path, Access::Read, true);
+            interpreter = interpreter.map(follow).transpose()?;
+        }
+        let program = interpreter.map(|path| self.namespace().readable(&path));
         let program = program.as_deref().unwrap_or(real).as_os_str().as_bytes();
         let padding = vec![b'/'; EXECUTABLE_LENGTH.saturating_sub(program.len())];
         let mut strings = [&padding, program, &[0]].concat();

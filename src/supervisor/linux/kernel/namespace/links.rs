@@ -1,5 +1,6 @@
 //! Follows the symbolic links that lead into or out of a mount which hides its original. Mounts are
-//! only simulated, so Linux would reach the original, or leave the mount's source.
+//! only simulated, so Linux would reach the original, or leave the mount's source. In the same way,
+//! a link to a file of an overlay would lead Linux past the machine's copy of that file.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::ffi::OsString;
@@ -35,6 +36,7 @@ pub(super) fn follows_last_link(call: &Syscall, path: &Path, access: Access) -> 
         SYS_newfstatat | SYS_utimensat | SYS_faccessat2 | SYS_fchmodat2 => {
             lacks(3, AT_SYMLINK_NOFOLLOW)
         }
+        SYS_inotify_add_watch => lacks(2, IN_DONT_FOLLOW as i32),
         SYS_fchownat => lacks(4, AT_SYMLINK_NOFOLLOW),
         _ => true,
     }
@@ -43,6 +45,16 @@ pub(super) fn follows_last_link(call: &Syscall, path: &Path, access: Access) -> 
 /// The components of `path`, from the last to the first.
 fn reversed_names(path: &Path) -> impl Iterator<Item = OsString> {
     path.iter().rev().filter(|name| *name != ".").map(OsString::from)
+}
+
+/// Where the links of a path lead.
+struct Walk {
+    /// The path without links.
+    walked: PathBuf,
+    /// Whether a link leads into or out of the directory that the walk was given.
+    crosses: bool,
+    /// Whether any step is in an overlay.
+    meets_overlay: bool,
 }
 
 impl Kernel {
@@ -57,24 +69,43 @@ impl Kernel {
         Some(self.namespace().shown(real))
     }
 
-    /// The absolute path `shown` with its links resolved, if one of them crosses the border of a
-    /// mount that hides its original, and otherwise as it is. A link that is the last name counts
-    /// only if `follows_last`.
-    pub(super) fn across_mount(
+    /// The absolute path `shown` with its links resolved, if they would lead Linux to the wrong
+    /// file, and otherwise as it is. A link that is the last name counts only if `follows_last`.
+    pub(super) fn follow_links(
         &self,
         call: &Syscall,
         shown: PathBuf,
+        access: Access,
         follows_last: bool,
     ) -> Result<PathBuf> {
         let namespace = self.namespace();
-        let Some(Mount { point, .. }) = namespace.mounts.iter().find(|it| it.hides_original) else {
-            return Ok(shown);
-        };
+        if let Some(Mount { point, .. }) = namespace.mounts.iter().find(|it| it.hides_original) {
+            let Walk { walked, crosses, .. } = self.walk(call, &shown, point, follows_last)?;
+            return Ok(if crosses { walked } else { shown });
+        }
+        match self.private_files().filter(|it| it.follows_links) {
+            // This call restricts the lookup, and its callers do without it on an older Linux.
+            Some(_) if call.number() == SYS_openat2 => return Err(Errno::ENOSYS),
+            Some(private) if access != Access::Read || !private.is_unchanged() => {}
+            _ => return Ok(shown),
+        }
+        let Walk { walked, meets_overlay, .. } =
+            self.walk(call, &shown, "/".as_ref(), follows_last)?;
+        // A script gets the path by which it is executed, and may act on the name of its link.
+        let keeps_name = call.number() == SYS_execve
+            && namespace.readable(&shown).canonicalize().ok() == Some(namespace.readable(&walked));
+        Ok(if meets_overlay && !keeps_name { walked } else { shown })
+    }
+
+    /// Resolves the links of the absolute path `shown`, and watches the border of `point`.
+    fn walk(&self, call: &Syscall, shown: &Path, point: &Path, follows_last: bool) -> Result<Walk> {
+        let namespace = self.namespace();
         let (mut walked, rest) = match shown.strip_prefix(point) {
-            Ok(rest) => (point.clone(), rest),
-            Err(_) => (PathBuf::new(), &*shown),
+            Ok(rest) => (point.to_owned(), rest),
+            Err(_) => (PathBuf::new(), shown),
         };
         let (mut names, mut links, mut crosses) = (Vec::from_iter(reversed_names(rest)), 0, false);
+        let mut meets_overlay = false;
         while let Some(name) = names.pop() {
             let was_inside = walked.starts_with(point);
             if name != ".." {
@@ -85,6 +116,7 @@ impl Kernel {
                 return Err(Errno::ENOENT);
             }
             crosses |= links > 0 && walked.starts_with(point) != was_inside;
+            meets_overlay |= self.is_overlaid(&walked);
             // A last name in `/proc` stands for an open file, which Linux finds.
             let is_followed = !names.is_empty() || follows_last && !is_generated(&walked);
             if let Some(target) = is_followed.then(|| self.link_target(call, &walked)).flatten() {
@@ -96,6 +128,6 @@ impl Kernel {
                 names.extend(reversed_names(&target));
             }
         }
-        Ok(if crosses { walked } else { shown })
+        Ok(Walk { walked, crosses, meets_overlay })
     }
 }

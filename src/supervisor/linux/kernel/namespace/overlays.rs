@@ -5,7 +5,7 @@
 //! machine's directory. A listing of `/tmp` itself has only the machine's own entries, since the
 //! host's come and go. A directory is copied, empty, as soon as it is opened or watched, so that
 //! `fsync`, `flock` and `inotify` act on the machine's own. The target of a symbolic link is copied
-//! with all that is in it.
+//! with all that is in it, unless the tracer follows the links.
 //!
 //! A file that was opened only for reading stays the host's, so `fchmod` and the like fail on it.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
@@ -74,8 +74,12 @@ impl PrivateFiles {
         if !self.is_overlaid(shown) || self.is_mounted(shown) {
             return None;
         } else if access == Access::Read {
-            return Some(if self.shows_host_entry(shown) { shown.into() } else { self.own(shown) });
+            // A loader looks for many missing files, and a replaced path would cost each a stop.
+            let is_missing = self.is_unchanged() && shown.symlink_metadata().is_err();
+            let is_hosts = is_missing || self.shows_host_entry(shown);
+            return Some(if is_hosts { shown.into() } else { self.own(shown) });
         }
+        self.has_changes.set(true);
         let inner = Vec::from_iter(shown.ancestors().take_while(|path| self.is_overlaid(path)));
         let mut copied = inner.into_iter().rev().try_for_each(|path| self.copy_up(path));
         if access == Access::Remove {
@@ -84,6 +88,21 @@ impl PrivateFiles {
         // If the host's file may not be read, the program's call fails too.
         let _ = copied.of_tracer_if("copying a file of /tmp", is_exhaustion);
         Some(self.own(shown))
+    }
+
+    /// Whether the overlays are known to be still like the host's directories.
+    pub(super) fn is_unchanged(&self) -> bool {
+        self.follows_links && !self.has_changes.get()
+    }
+
+    /// The real target for a new symbolic link to `shown`; `None` unless that is in an overlay. It
+    /// does not lead Linux to the host's files.
+    pub(super) fn locate_target(&self, shown: &Path) -> Option<PathBuf> {
+        self.has_changes.set(true);
+        match self.follows_links {
+            true => self.is_overlaid(shown).then(|| self.own(shown)),
+            false => self.locate(shown, Access::Remove),
+        }
     }
 
     /// The names of the host's entries that the machine sees in the directory `shown`.
@@ -102,7 +121,10 @@ impl PrivateFiles {
             return Ok(());
         }
         let (metadata, own) = (shown.symlink_metadata()?, self.own(shown));
-        if metadata.is_symlink() {
+        if metadata.is_symlink() && self.follows_links {
+            let target = shown.read_link()?;
+            symlink(self.locate_target(&target).unwrap_or(target), &own)?;
+        } else if metadata.is_symlink() {
             // Linux follows the link, which must not lead it to the host's files.
             let target = shown.canonicalize().or_else(|_| shown.read_link())?;
             // The links within a mount are not the host's, so only the first step is taken.

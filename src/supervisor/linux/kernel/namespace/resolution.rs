@@ -2,7 +2,7 @@
 //!
 //! A path is first made absolute as the program sees it, and freed of `..`. Then the mounts decide.
 //! Linux follows the symbolic links, whose absolute targets are translated when they are created.
-//! The exception is a link across the border of a mount that hides its original: see `links`.
+//! The module `links` has the exceptions.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::ffi::OsString;
@@ -114,7 +114,7 @@ impl Kernel {
         } else if is_target {
             let has_parents = path.components().any(|it| it == Component::ParentDir);
             let private = self.private_files().filter(|_| !has_parents);
-            let real = private.and_then(|it| it.locate(path, Access::Remove)).or_else(|| {
+            let real = private.and_then(|it| it.locate_target(path)).or_else(|| {
                 (path.is_absolute() && !is_generated(path)).then(|| self.namespace().readable(path))
             });
             return Ok(real.filter(|real| real != path));
@@ -162,7 +162,8 @@ impl Kernel {
             return Ok(None);
         };
         let shown = self.without_parents(call, &self.shown_path(&base).join(path))?;
-        let shown = self.across_mount(call, shown, follows_last_link(call, path, access))?;
+        let shown =
+            self.follow_links(call, shown, access, follows_last_link(call, path, access))?;
         let real = self.place(call, &shown, access)?;
         self.note_input(call, &shown, &real);
         if call.number() == SYS_execve {
@@ -187,7 +188,7 @@ impl Kernel {
                 shown.push(component);
                 continue;
             }
-            shown = self.across_mount(call, shown, true)?;
+            shown = self.follow_links(call, shown, Access::Read, true)?;
             let real = self.place(call, &shown, Access::Read)?;
             let real = match real.strip_prefix("/proc/self") {
                 Ok(rest) => call.tracee.proc_path(rest),
