@@ -52,7 +52,11 @@ pub(crate) struct BusyLoops {
     found: Vec<Moment>,
     trials: usize,
     /// The suspected loops that have turned out to compute.
-    computing: Vec<Site>,
+    pub computing: Vec<Site>,
+    /// The loops that are not suspected, because they have only computed in a similar run.
+    pub presumed: Vec<Site>,
+    /// Whether the current attempt has reached a limit that a further known loop might avoid.
+    has_avoidable_limit: bool,
     /// The last moment at which a suspected loop has turned out to compute.
     last_computation: Option<Moment>,
     /// The number of steps that the current attempt has begun.
@@ -76,6 +80,11 @@ impl BusyLoops {
 
     /// Ends an attempt, and returns whether the run must start again.
     pub fn needs_another_attempt(&mut self) -> bool {
+        let has_limit = std::mem::take(&mut self.has_avoidable_limit);
+        if has_limit && self.observation.is_none() && !self.presumed.is_empty() {
+            *self = Self::new(self.known[..self.known.len() - self.found.len()].to_vec());
+            return true;
+        }
         self.steps = 0;
         let entered = std::mem::take(&mut self.entered).into_iter();
         let entered = entered.chain(std::mem::take(&mut self.entered_early));
@@ -112,6 +121,7 @@ impl BusyLoops {
         // At a `MemoryLimit`, no other thread of the process has been waiting for its turn.
         let is_avoidable =
             matches!(failure, CpuLimit(_) | Spinning(_) | FrozenClock(_) | Starvation(_));
+        self.has_avoidable_limit |= is_avoidable;
         self.needs_fallback |=
             is_avoidable && self.fallback.as_ref().is_some_and(|it| it.step == self.steps);
     }
@@ -126,7 +136,7 @@ impl BusyLoops {
     }
 
     pub fn is_new(&self, site: &Site) -> bool {
-        !self.known.contains(site) && !self.computing.contains(site)
+        ![&self.known, &self.computing, &self.presumed].iter().any(|loops| loops.contains(site))
     }
 
     pub fn is_on_trial(&self, index: usize) -> bool {

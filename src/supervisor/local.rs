@@ -81,14 +81,27 @@ impl Tracer {
     /// Makes a run whose time slices can end in busy loops, of which some are `known`. If the run
     /// needs other loops, one of its programs fails, and `attempt` is called again with those.
     pub fn with_busy_loops<T>(&self, known: &[Site], attempt: impl Fn(Vec<Site>) -> T) -> T {
+        self.with_computations(known, &[], attempt).0
+    }
+
+    /// Like `with_busy_loops`, but saves the attempts at the `computations`, which are loops that
+    /// have only computed in a similar run, unless this run then reaches a limit. Also returns the
+    /// further loops of that kind.
+    pub fn with_computations<T>(
+        &self,
+        known: &[Site],
+        computations: &[Site],
+        attempt: impl Fn(Vec<Site>) -> T,
+    ) -> (T, Vec<Site>) {
         let mut loops = BusyLoops::new(known.to_vec());
+        loops.presumed = computations.to_vec();
         loop {
             let known = loops.known.clone();
             self.0.replace_busy_loops(Some(loops));
             let result = attempt(known);
             loops = self.0.replace_busy_loops(None).expect("each step returns the loops");
             if !loops.needs_another_attempt() {
-                return result;
+                return (result, loops.computing);
             }
         }
     }

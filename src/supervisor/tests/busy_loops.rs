@@ -13,11 +13,20 @@ use crate::common::guest;
 
 /// The steps of the last attempt at a run, and the loops of each attempt.
 fn run(launch: &Launch, known: &[Site]) -> (Vec<Output>, Vec<Vec<Site>>) {
+    run_with(launch, known, &[])
+}
+
+/// Like `run`, with loops that are presumed to be `computations`.
+fn run_with(
+    launch: &Launch,
+    known: &[Site],
+    computations: &[Site],
+) -> (Vec<Output>, Vec<Vec<Site>>) {
     let mut launch = launch.clone();
     launch.rules = Rules::V5;
     let result = with_tracer(|tracer| {
         let attempts = RefCell::new(Vec::new());
-        let outputs = tracer.with_busy_loops(known, |loops| {
+        let (outputs, _) = tracer.with_computations(known, computations, |loops| {
             attempts.borrow_mut().push(loops);
             let mut process = tracer.spawn(&launch).unwrap();
             let first = process.step(0);
@@ -46,6 +55,17 @@ fn a_loop_that_counts_until_another_thread_acts_ends_at_the_same_count() {
     assert_eq!(Vec::from_iter(attempts.iter().map(Vec::len)), [0, 1]);
     assert_eq!(run(&launch, &[]), (outputs.clone(), attempts.clone()));
     assert_eq!(run(&launch, &attempts[1]), (outputs, attempts[1..].to_vec()));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_loop_that_is_wrongly_presumed_to_compute_costs_only_an_attempt() {
+    let mut launch = guest(|| count_until_stopped(Duration::from_millis(100)));
+    launch.cpu_max = Duration::from_secs(2);
+    let (expected, attempts) = run(&launch, &[]);
+    let (outputs, attempts) = run_with(&launch, &[], &attempts[1]);
+    assert_eq!(Vec::from_iter(attempts.iter().map(Vec::len)), [0, 0, 1]);
+    assert_eq!(outputs, expected);
 }
 
 #[test]
