@@ -546,3 +546,18 @@ fn a_reduction_that_is_named_applies_to_a_scenario_that_has_none_by_default() {
     assert_eq!(states(&[]), states(&["--reduce", "none"]));
     assert!(states(&["--reduce", "dead"]) < states(&[]));
 }
+
+#[test]
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+fn stress_finds_a_flaky_command_and_prints_its_replay() {
+    let folder = temporary();
+    let flaky = ["--", "sh", "-c", "test $(($$ % 2)) = 0 && sleep 1"];
+    let mut stress = command(&["stress", "--seeds=0..10", "--no-native", "--json"]);
+    let found = stress.args(flaky).current_dir(&folder).output().unwrap();
+    assert_eq!(found.status.code(), Some(1), "{found:?}");
+    let report: serde_json::Value = serde_json::from_slice(&found.stdout).unwrap();
+    assert_eq!(report["verdict"], "flaky", "{report}");
+    let line = report["tests"][0]["failure"]["replay"].as_str().unwrap();
+    let replay = Command::new("sh").args(["-c", line]).current_dir(&folder).output().unwrap();
+    assert!(String::from_utf8_lossy(&replay.stdout).contains("REPRODUCED"), "{replay:?}");
+}

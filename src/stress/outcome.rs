@@ -20,6 +20,8 @@ use crate::simulation::Trace;
 pub enum Status {
     Passed,
     Interrupted,
+    /// The test has threads, but no run has preempted one.
+    Vacuous,
     /// The test is too long, or meets a limit of the supervisor.
     NotSimulated,
     /// The test passes natively, but fails under every seed.
@@ -37,7 +39,9 @@ impl Status {
     pub fn exit_status(self) -> u8 {
         match self {
             Status::Passed => 0,
-            Status::Interrupted | Status::NotSimulated | Status::Difference => NO_VERDICT,
+            Status::Interrupted | Status::Vacuous | Status::NotSimulated | Status::Difference => {
+                NO_VERDICT
+            }
             Status::FlakyNotRepeated | Status::Flaky | Status::Reproduced | Status::Broken => 1,
         }
     }
@@ -47,6 +51,7 @@ impl Status {
         match self {
             Status::Passed => "PASS",
             Status::Interrupted => "INTERRUPTED",
+            Status::Vacuous => "VACUOUS",
             Status::NotSimulated => "NOT SIMULATED",
             Status::Difference => "DIFFERENCE",
             Status::FlakyNotRepeated => "NOT REPEATED",
@@ -61,6 +66,7 @@ impl Status {
         match self {
             Status::Passed => "passed",
             Status::Interrupted => "interrupted",
+            Status::Vacuous => "vacuous",
             Status::NotSimulated => "not simulated",
             Status::Difference => "with a difference of the simulation",
             Status::FlakyNotRepeated => "flaky and not repeated",
@@ -101,6 +107,8 @@ pub struct Outcome {
     /// Why the test has no verdict, and what limits its verdict.
     pub notes: Vec<String>,
     pub time: Duration,
+    /// The part of the `time` up to the first seed that fails.
+    pub time_to_failure: Option<Duration>,
 }
 
 impl Outcome {
@@ -117,6 +125,7 @@ impl Outcome {
             cause,
             notes,
             time,
+            time_to_failure: None,
         }
     }
 }

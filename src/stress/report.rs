@@ -231,6 +231,7 @@ impl Report<'_> {
             "preemptions": tally.preemptions, "native": native, "failure": failure,
             "cause": cause, "outside_writes": written, "notes": notes,
             "seconds": outcome.time.as_secs_f64(), "report": self.details(outcome),
+            "seconds_to_failure": outcome.time_to_failure.map(|time| time.as_secs_f64()),
         })
     }
 

@@ -11,10 +11,13 @@ use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
 use crate::options::SEEDS;
+use crate::simulation::run::Plan;
 use crate::simulation::{Simulation, Trace};
 
-/// The seeds that run whatever the time. Seed 0 alone would have no preemption.
+/// The seeds that run whatever the time.
 const SEEDS_MIN: u64 = 2;
+/// The seeds that run whatever the time, as long as none has preempted a thread.
+const VACUOUS_SEEDS_MAX: u64 = 20;
 
 /// How seeds are run.
 #[derive(Clone, Copy)]
@@ -33,6 +36,9 @@ pub struct Tally {
     pub passes: u64,
     pub failures: u64,
     pub first_failure: Option<Trace>,
+    failed_plans: Vec<Plan>,
+    /// When the first failure was found.
+    pub found: Option<Instant>,
     /// Why the last seed has no verdict, if it has none.
     pub gap: Option<String>,
     /// The number of preemptions that have happened.
@@ -46,13 +52,27 @@ impl Tally {
         self.passes + self.failures
     }
 
+    /// Whether all seeds have passed without a preemption, although the test has threads.
+    pub fn is_vacuous(&self, simulation: &Simulation) -> bool {
+        self.preemptions == 0
+            && self.failures == 0
+            && simulation.has_threads(&simulation.baseline.run)
+    }
+
     /// Runs `seeds`, up to one without a verdict. After a failure, only so many run as the share of
-    /// failures needs. The result does not depend on the number of jobs.
-    pub fn run(&mut self, simulation: &Simulation, seeds: Range<u64>, pace: Pace<'_>) {
+    /// failures needs. The result does not depend on the number of jobs. Returns the other seeds.
+    pub fn run(
+        &mut self,
+        simulation: &Simulation,
+        seeds: Range<u64>,
+        pace: Pace<'_>,
+    ) -> Range<u64> {
         let goes_on = |tally: &Tally| {
+            let seeds_min =
+                if tally.is_vacuous(simulation) { VACUOUS_SEEDS_MAX } else { SEEDS_MIN };
             tally.gap.is_none()
                 && (tally.failures == 0 || tally.seeds() < SEEDS.end)
-                && (tally.seeds() < SEEDS_MIN
+                && (tally.seeds() < seeds_min
                     || pace.deadline.is_none_or(|end| Instant::now() < end))
         };
         // A pool runs ahead of its results, and a further seed may take long.
@@ -61,17 +81,28 @@ impl Tally {
             let jobs = (pace.jobs)();
             let batch = if jobs == 1 { 1 } else { self.seeds().max(jobs as u64) };
             let count = batch.min(seeds.end - seeds.start);
-            let run = |index| simulation.run_seed(seeds.start + index as u64);
+            let first = seeds.start;
+            let run = |index| simulation.run_seed(first + index as u64);
             in_order(jobs, count as usize, &Progress::hidden(), run, |result| {
                 (pace.count_seed)();
+                seeds.start += 1;
                 match result {
                     Ok(trace) => self.add(trace),
                     Err(reason) => self.gap = Some(reason),
                 }
                 goes_on(self)
             });
-            seeds.start += count;
         }
+        seeds
+    }
+
+    /// Runs the plans that have failed again, and counts their new verdicts instead.
+    pub fn repeat_failures(&mut self, simulation: &Simulation) -> Result<(), String> {
+        (self.failures, self.first_failure, self.found) = (0, None, None);
+        for plan in std::mem::take(&mut self.failed_plans) {
+            self.add(Trace::record(simulation, &(), &plan)?);
+        }
+        Ok(())
     }
 
     pub fn add(&mut self, mut trace: Trace) {
@@ -81,7 +112,9 @@ impl Tally {
             Verdict::Holds => self.passes += 1,
             Verdict::Violated(_) => {
                 self.failures += 1;
+                self.failed_plans.push(trace.plan.clone());
                 self.first_failure.get_or_insert(trace);
+                self.found.get_or_insert_with(Instant::now);
             }
             Verdict::Incomplete { reason } | Verdict::Vacuous { reason, .. } => {
                 self.gap = Some(format!("{}: {reason}", trace.from));

@@ -4,6 +4,7 @@ use clap::Parser;
 use seedbed_support::parse::parse_threads;
 
 use crate::case::{Case, Harness};
+use crate::native::process::{self, Ending, Streams};
 use crate::options::Limits;
 use crate::simulation::machine::Machine;
 use crate::simulation::run::Plan;
@@ -66,15 +67,15 @@ fn names(
         let output = Some(record.run.stdout).filter(|it| record.stop.is_none() && !it.is_cut);
         return Ok(output.and_then(|output| output.text.lines().map(name).collect()));
     }
-    let output = case.invocation.command().output().map_err(|it| failure(&it.to_string()))?;
-    if !output.status.success() {
-        return Err(failure(&format!(
-            "{}\n{}",
-            output.status,
-            String::from_utf8_lossy(&output.stderr)
-        )));
+    let result = process::run(&case.invocation, Streams::Stdout, limits.cpu_limit);
+    match result.map_err(|error| failure(&error.to_string()))? {
+        (Ending::Exit(status), output) if status.success() => {
+            Ok(Some(output.lines().filter_map(name).collect()))
+        }
+        (Ending::Exit(status), output) => Err(failure(&format!("{status}\n{output}"))),
+        (Ending::Timeout, _) => Err(failure("it has not ended in time (`--cpu-limit`)")),
+        (Ending::Cut, _) => Err(failure("it is interrupted, or prints too much")),
     }
-    Ok(Some(String::from_utf8_lossy(&output.stdout).lines().filter_map(name).collect()))
 }
 
 impl Selection {

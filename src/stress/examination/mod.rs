@@ -71,7 +71,8 @@ pub fn examine(case: &Case, traces: &[&Saved], options: &Options, pace: Pace<'_>
         outcome.notes.insert(0, reason);
         outcome.status = outcome.status.max(Status::NotSimulated);
     }
-    Outcome { time: begin.elapsed(), ..outcome }
+    let time_to_failure = outcome.tally.found.map(|found| found - begin);
+    Outcome { time: begin.elapsed(), time_to_failure, ..outcome }
 }
 
 impl Examination<'_> {
@@ -86,6 +87,16 @@ impl Examination<'_> {
             self.outcome.status = Status::Passed;
             return Ok(());
         }
+        self.run_seeds()?;
+        match self.outcome.tally.first_failure.take() {
+            Some(failure) => self.judge_failure(failure),
+            None if interrupted() => Ok(()),
+            None => self.judge_without_failure(),
+        }
+    }
+
+    /// Runs those seeds that the test needs, and counts them in the outcome.
+    fn run_seeds(&mut self) -> Result<(), String> {
         let simulation = self.simulation;
         let budget = self.options.budget().map(|it| it.saturating_sub(simulation.baseline_time));
         self.pace.deadline = budget.map(|budget| Instant::now() + budget);
@@ -101,19 +112,21 @@ impl Examination<'_> {
         }
         if !simulation.needs_one_seed() && !self.outcome.native.always_fails() {
             let (tally, first) = (&mut self.outcome.tally, self.options.seeds().start);
-            tally.run(simulation, seeds, self.pace);
+            let rest = tally.run(simulation, seeds, self.pace);
             if tally.failures == 0
                 && let Some(failure) =
                     simulation.failure_of_coverage(first + tally.seeds().saturating_sub(1))
             {
                 tally.add(failure);
             }
+            if let Some(failure) = &tally.first_failure
+                && simulation.refutes_hang(failure)?
+            {
+                tally.repeat_failures(simulation)?;
+                tally.run(simulation, rest, self.pace);
+            }
         }
-        match self.outcome.tally.first_failure.take() {
-            Some(failure) => self.judge_failure(failure),
-            None if interrupted() => Ok(()),
-            None => self.judge_without_failure(),
-        }
+        Ok(())
     }
 
     /// The time limit for a native run, with a `margin` for a loaded machine.
@@ -121,7 +134,7 @@ impl Examination<'_> {
         let Simulation { baseline, baseline_time, .. } = self.simulation;
         let time = margin + 2 * Duration::from_micros(baseline.run.end) + 10 * *baseline_time;
         // A run that fails early does not tell how long the test takes.
-        let is_known = self.simulation.passing().is_some() || baseline.property() == Some(ENDS);
+        let is_known = self.simulation.typical().is_some() || baseline.property() == Some(ENDS);
         match is_known && time <= NATIVE_TIME_MAX {
             true => Timeout { time, is_failure: true },
             false => Timeout { time: NATIVE_TIME_MAX, is_failure: false },
@@ -157,7 +170,8 @@ impl Examination<'_> {
             native.check(case, timeout)?;
             *status = if native.always_fails() { Status::Broken } else { Status::FlakyNotRepeated };
         } else if tally.gap.is_none() && !interrupted() {
-            *status = Status::Passed;
+            *status =
+                if tally.is_vacuous(self.simulation) { Status::Vacuous } else { Status::Passed };
         }
         tally.gap.take().map_or(Ok(()), Err)
     }
@@ -237,12 +251,10 @@ impl Examination<'_> {
         if baseline.run.usage.has_read_input {
             notes.push("it reads its standard input, which is empty".to_owned());
         }
-        if *status == Status::Passed && tally.seeds() > 0 && simulation.has_threads(&baseline.run) {
-            if tally.preemptions == 0 {
-                notes.push("no thread has been preempted: it needs more seeds".to_owned());
-            } else if simulation.has_partial_coverage() {
-                notes.push("it is so long that only its beginning has preemptions".to_owned());
-            }
+        if *status == Status::Vacuous {
+            notes.push("no thread has been preempted: it needs more seeds".to_owned());
+        } else if *status == Status::Passed && simulation.has_partial_coverage() {
+            notes.push("it is so long that only its beginning has preemptions".to_owned());
         }
     }
 }

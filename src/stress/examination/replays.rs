@@ -44,7 +44,14 @@ impl Examination<'_> {
     /// Replays `saved`, and returns whether it fails. That is then the outcome.
     pub(super) fn reproduces(&mut self, saved: &Saved) -> Result<bool, String> {
         self.outcome.replays += 1;
-        let Some(trace) = self.search(saved)? else { return Ok(false) };
+        let mut found = self.search(saved)?;
+        // A saved hang has been confirmed already.
+        if let Some(trace) = found.as_ref().filter(|it| it.property() != saved.trace.property())
+            && self.simulation.refutes_hang(trace)?
+        {
+            found = self.search(saved)?;
+        }
+        let Some(trace) = found else { return Ok(false) };
         self.outcome.status = Status::Reproduced;
         let is_given = self.options.replay.is_some();
         let difference = self.simulation.difference(&saved.trace.run, &trace.run);

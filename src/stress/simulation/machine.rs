@@ -18,7 +18,7 @@ use seedbed_supervisor::local::{
     Tracer, waiting_threads, with_tracer,
 };
 use seedbed_supervisor::network::Interface;
-use seedbed_supervisor::{Failure, Launch, Output, Rules, Switch};
+use seedbed_supervisor::{Failure, Launch, Output, Rules, Site, Switch};
 
 use super::run::{ENDS, PASSES, Plan, Run};
 use crate::case::Case;
@@ -42,6 +42,8 @@ pub struct Machine<'a> {
     pub date: i64,
     /// A run that has passed, by which a hang is told from a long test.
     pub passing: Option<&'a Run>,
+    /// The long loops that have only computed in another run.
+    pub computations: &'a [Site],
     /// The coverage that the run extends.
     pub coverage: Option<&'a Coverage>,
     pub takes_stacks: bool,
@@ -87,17 +89,28 @@ fn stop_at(failure: &Failure) -> Option<Stop> {
 
 impl<'a> Machine<'a> {
     pub fn new(case: &'a Case, limits: Limits) -> Machine<'a> {
-        let (date, passing, coverage, takes_stacks, core_files) = Default::default();
+        let (date, passing, computations, coverage, takes_stacks, core_files) = Default::default();
         let processors = SEVERAL_PROCESSORS;
-        Machine { case, limits, processors, date, passing, coverage, takes_stacks, core_files }
+        Machine {
+            case,
+            limits,
+            processors,
+            date,
+            passing,
+            computations,
+            coverage,
+            takes_stacks,
+            core_files,
+        }
     }
 
     /// Executes `plan`. No process and no temporary file is left when this returns.
     pub fn run(&self, plan: &Plan) -> Result<Record, String> {
         let record = with_tracer(|tracer| {
-            tracer.with_busy_loops(&plan.busy_loops, |busy_loops| {
-                self.attempt(tracer, Plan { busy_loops, ..plan.clone() })
-            })
+            let attempt = |busy_loops| self.attempt(tracer, Plan { busy_loops, ..plan.clone() });
+            let (record, computations) =
+                tracer.with_computations(&plan.busy_loops, self.computations, attempt);
+            record.map(|record| Record { run: Run { computations, ..record.run }, ..record })
         });
         record.map_err(|error| format!("the supervisor can't be started: {error}"))?
     }
@@ -160,6 +173,7 @@ impl<'a> Machine<'a> {
             if self.is_overdue(&run) { Ok(ControlFlow::Break(())) } else { GO_ON }
         })?;
         run.denied = ending.denied;
+        run.is_given_up = ending.failure.is_none() && next.is_some();
         if self.takes_stacks {
             run.stacks = Stacks::recorded_by(tracer);
             let threads = waiting_threads(&[Some(&process)]).into_iter();
@@ -171,7 +185,7 @@ impl<'a> Machine<'a> {
         let outside = Outside::of(&outside);
         let mut stop = match &ending.failure {
             Some(failure) => stop_at(failure),
-            None => Some(self.stop_at_hang(&run, next.is_some())),
+            None => Some(self.stop_at_hang(&run)),
         };
         if let (Some(Stop::Violated(_)), Some(file)) = (&stop, outside.leftovers.first()) {
             stop = Some(Stop::Incomplete(format!(
@@ -190,11 +204,13 @@ impl<'a> Machine<'a> {
         })
     }
 
-    /// What it says about a test that `run` was given up, while it `has_timer` or not.
-    fn stop_at_hang(&self, run: &Run, has_timer: bool) -> Stop {
+    /// What it says about a test that `run` has not ended by itself.
+    fn stop_at_hang(&self, run: &Run) -> Stop {
         // A test that sleeps for hours may well sleep for weeks.
         let reason = match self.passing.filter(|it| it.end < HANG_TIME || self.is_overdue(run)) {
-            _ if !has_timer => "it hangs: all threads wait, and none has a timeout".to_owned(),
+            _ if !run.is_given_up => {
+                "it hangs: all threads wait, and none has a timeout".to_owned()
+            }
             Some(passing) => format!(
                 "it hangs: it has not ended at {} of simulated time, and a passing run ends at {}",
                 time::shown(run.end),

@@ -10,6 +10,7 @@ mod shrink;
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use seedbed_programs::harness::aim::AimedFault;
@@ -25,7 +26,7 @@ use crate::case::{Case, Harness};
 use crate::options::Limits;
 use coverage::Covered;
 use machine::{Machine, Record};
-use run::{Plan, Run};
+use run::{ENDS, Plan, Run};
 
 /// What the start of a process costs, in system calls.
 const START_WORK: u64 = 500;
@@ -44,6 +45,8 @@ pub struct Simulation {
     /// The real time that the baseline has taken.
     pub baseline_time: Duration,
     covered: [OnceLock<Result<Covered, String>>; STAGES],
+    /// Whether a run has ended that is far longer than the baseline.
+    has_long_runs: AtomicBool,
 }
 
 fn verdict_of(stop: Option<Stop>) -> Result<Verdict, String> {
@@ -67,7 +70,7 @@ impl Simulation {
             Machine::new(case, limits).run(&Plan::default())?;
         let mut baseline = Trace::stored("seed 0".to_owned(), verdict_of(stop)?, plan, run);
         baseline.outside_writes = outside.written;
-        let (settings, covered) = Default::default();
+        let (settings, covered, has_long_runs) = Default::default();
         Ok(Simulation {
             case: case.clone(),
             limits,
@@ -75,6 +78,7 @@ impl Simulation {
             baseline,
             baseline_time: begin.elapsed(),
             covered,
+            has_long_runs,
         })
     }
 
@@ -83,9 +87,31 @@ impl Simulation {
         Some(&self.baseline.run).filter(|_| self.baseline.verdict == Verdict::Holds)
     }
 
+    /// The baseline's run, if it tells how long a passing run takes.
+    pub fn typical(&self) -> Option<&Run> {
+        self.passing().filter(|_| !self.has_long_runs.load(Relaxed))
+    }
+
+    /// Whether `failure` is a hang that does end within the limits. From then on, no run counts as
+    /// a hang for its length.
+    pub fn refutes_hang(&self, failure: &Trace) -> Result<bool, String> {
+        if !failure.run.is_given_up {
+            return Ok(false);
+        }
+        let mut machine = self.machine();
+        machine.passing = None;
+        let ends = match machine.run(&failure.plan)?.stop {
+            Some(Stop::Violated(violation)) => violation.property != ENDS && !interrupted(),
+            stop => stop.is_none(),
+        };
+        self.has_long_runs.fetch_or(ends, Relaxed);
+        Ok(ends)
+    }
+
     pub fn machine(&self) -> Machine<'_> {
         let mut machine = Machine::new(&self.case, self.limits);
-        machine.passing = self.passing();
+        machine.passing = self.typical();
+        machine.computations = &self.baseline.run.computations;
         machine
     }
 

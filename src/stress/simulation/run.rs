@@ -60,6 +60,12 @@ pub struct Run {
     pub end: Time,
     #[serde(skip)]
     pub usage: Usage,
+    /// Whether the run was ended for its length, while a timer was still set.
+    #[serde(skip)]
+    pub is_given_up: bool,
+    /// The long loops that have turned out to wait for no other thread.
+    #[serde(skip)]
+    pub computations: Vec<Site>,
     /// What the supervisor has denied the test shortly before its end.
     #[serde(skip)]
     pub denied: Vec<Denied>,

@@ -1,5 +1,7 @@
 //! `stress`, which runs any one command.
 
+use std::fs;
+
 use crate::project::Project;
 
 pub fn preemptions_reach_a_program_that_a_shell_forks_and_executes() {
@@ -30,4 +32,42 @@ pub fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
 pub fn shards_divide_the_seeds() {
     let line = "cargo seedbed stress --json --seeds 0..7 --shard 1/2 -- sleep 1000";
     assert_eq!(Project::new().run(line).expect(0, &[]).of_tests("/seeds"), [4]);
+}
+
+pub fn symbolic_links_lead_to_the_private_files_as_they_do_natively() {
+    let project = Project::new();
+    let links =
+        "mkdir data; echo old >data/a; ln -s data near; ln -s crate ../far; ln -s gone open";
+    project.run(links).expect(0, &[]);
+    let script = r#"
+        has() { read -r line <"$1"; test "$line" = "$2"; }
+        echo 1 >../far/data/a; has data/a 1
+        echo 2 >data/a; has near/a 2; has ../far/near/a 2
+        echo 3 >near/b; has data/b 3; test "$(echo near/*)" = 'near/a near/b'
+        echo 4 >open; has gone 4
+        ln -s "$PWD" whole; test -f whole/lib.rs; echo 5 >whole/near/a; has data/a 5
+        ln -s ../custom.rs data/up; test -s near/up; test -f near/../lib.rs
+        mv near moved; test "$(readlink moved)" = data
+        ln -sf /dev/null data/a; echo 6 >../far/data/a
+        rm moved/a; test ! -e data/a
+    "#;
+    project.write("script", script);
+    project.run("cargo seedbed stress --no-native --seeds 0..10 -- sh -ex script").expect(0, &[]);
+    assert_eq!(fs::read_to_string(project.path("data/a")).unwrap(), "old\n");
+    project.run("sh -ex script").expect(0, &[]);
+    let line = r#"cargo seedbed stress --seeds 0 -- sh -c 'ln -sf "$PWD" data/root; exit 1'"#;
+    project.run(line).expect(1, &["may have changed 1 file of your machine (data/root)"]);
+}
+
+pub fn a_native_run_leaves_no_daemon() {
+    let project = Project::new();
+    let script = "setsid flock -s lock sh -c 'echo; sleep 100' >pipe & read -r _ <pipe; exit 1";
+    project.write("script", &format!("rm -f pipe; mkfifo pipe; {script}"));
+    project.run("cargo seedbed stress --seeds 0 -- sh script").expect(1, &["fails 5 of 5 runs"]);
+    project.run("test -e lock && flock --timeout 20 lock true").expect(0, &[]);
+}
+
+pub fn the_output_is_a_pipe_in_native_runs_too() {
+    let line = "cargo seedbed stress --json --seeds 0..2 -- test -p /proc/self/fd/1";
+    assert_ne!(Project::new().run(line).expect(0, &[]).of_tests("/native/passes"), [0]);
 }

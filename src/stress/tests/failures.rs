@@ -15,7 +15,7 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     project.run(found.after("debug:")).expect(1, &frames);
 
     let only_seed_0 = "cargo seedbed test race_loses --seeds 0 --no-native";
-    project.run(only_seed_0).expect(0, &["no thread has been preempted"]);
+    project.run(only_seed_0).expect(3, &["VACUOUS", "no thread has been preempted"]);
     let keeping = project.run(found.after("keep it:")).expect(1, &[]);
     let kept = keeping.after("kept:");
     let text = fs::read_to_string(project.path(kept)).unwrap();
@@ -25,7 +25,7 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     project.run(only_seed_0).expect(1, &["REPRODUCED", "an update is lost"]);
     project
         .run(&format!("FIXED=1 {only_seed_0}"))
-        .expect(0, &["1 trace, 1 seed", "may miss its bug"]);
+        .expect(3, &["1 trace, 1 seed", "may miss its bug"]);
     project.write("reports/regressions/other.json", r#"{"program_trace_version": 5}"#);
     for folder in ["reports/regressions", "reports/regressions/tests"] {
         project.run(&format!("{only_seed_0} --regressions {folder}")).expect(1, &["REPRODUCED"]);
@@ -38,11 +38,23 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
 
 pub fn a_hang_has_the_stacks_of_all_threads_and_its_fix_passes() {
     let project = Project::new();
-    let line = "cargo seedbed test --no-native --json race --seeds";
+    let line = "cargo seedbed test --no-native --max-calls 50000 --json race --seeds";
     let parts =
         ["all threads wait", "waits for the futex", "a passing run ends at", "sleeps until"];
     let found = project.run(&format!("{line} 0..1000 -- --skip loses")).expect(1, &parts);
     assert_eq!(found.of_tests("/verdict"), ["flaky"; 2]);
     assert_eq!(found.of_tests("/failure/violation/property"), ["the test ends"; 2]);
     project.run(&format!("FIXED=1 {line} 0..100")).expect(0, &[]);
+}
+
+pub fn a_run_that_is_far_longer_than_the_first_is_no_hang() {
+    let project = Project::new();
+    let line = "cargo seedbed test --no-native --json sometimes_long --seeds 0..8";
+    project.run(&format!("{line} --max-calls 24000")).expect(1, &["a passing run ends at"]);
+    assert_eq!(project.run(line).expect(0, &[]).of_tests("/seeds"), [8]);
+    let found = project.run(&format!("FAILS_LATE=1 {line}")).expect(1, &["after a long time"]);
+    let replay = &found.of_tests("/failure/replay")[0];
+    project
+        .run(&format!("FAILS_LATE=1 {}", replay.as_str().unwrap()))
+        .expect(1, &["after a long time"]);
 }

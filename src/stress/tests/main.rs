@@ -34,6 +34,8 @@ fn main() -> ExitCode {
         bad_input::an_interrupt_reports_the_results_so_far,
         commands::a_write_outside_the_folder_is_named_and_blames_no_later_run,
         commands::shards_divide_the_seeds,
+        commands::the_output_is_a_pipe_in_native_runs_too,
+        commands::a_native_run_leaves_no_daemon,
         verdicts::a_plain_test_needs_one_seed_and_keeps_its_attributes,
         verdicts::a_test_has_its_folder_and_variables_and_changes_nothing,
         verdicts::native_runs_tell_a_difference_from_a_flaky_test,
@@ -42,6 +44,8 @@ fn main() -> ExitCode {
     ];
     let slow = tests![
         commands::preemptions_reach_a_program_that_a_shell_forks_and_executes,
+        commands::symbolic_links_lead_to_the_private_files_as_they_do_natively,
+        failures::a_run_that_is_far_longer_than_the_first_is_no_hang,
         failures::a_race_is_found_replayed_debugged_and_kept,
         failures::a_hang_has_the_stacks_of_all_threads_and_its_fix_passes,
     ];

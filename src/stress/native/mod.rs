@@ -1,25 +1,22 @@
 //! Runs of a test without the supervisor, which give each verdict a second opinion.
 
+pub mod process;
+
 use std::fmt::{self, Display};
-use std::fs::{self, File};
-use std::process::{Child, ExitStatus};
+use std::io;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
 use seedbed_programs::harness::colours::without_colours;
-use seedbed_programs::harness::scratch;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::plural::counted;
 use serde::Serialize;
 
 use crate::case::Case;
+use process::{Ending, Streams};
 
 /// The number of native runs before a failure is reported.
 const CHECKS: u32 = 5;
-/// The bytes of output at which a run is ended.
-const OUTPUT_MAX: u64 = 100_000_000;
-const POLLING_INTERVAL_MAX: Duration = Duration::from_millis(20);
 
 /// Native runs take turns. Tests that share a port or a file often rely on a lock within their
 /// binary, which does not reach across processes.
@@ -55,42 +52,6 @@ impl Display for Native {
             (_, failures) => write!(f, "natively, it fails {failures} of {runs}"),
         }
     }
-}
-
-/// A child that leads a process group, which is killed when this value is dropped.
-struct Group(Child);
-
-impl Drop for Group {
-    fn drop(&mut self) {
-        #[cfg(unix)]
-        {
-            use rustix::process::{Pid, Signal, kill_process_group};
-            let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
-        }
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
-
-enum Ending {
-    Exit(ExitStatus),
-    Timeout,
-    /// The user has interrupted the run, or it has written too much.
-    Cut,
-}
-
-fn wait(mut group: Group, log: &File, limit: Duration) -> io::Result<Ending> {
-    let begin = Instant::now();
-    while !interrupted() && log.metadata()?.len() < OUTPUT_MAX {
-        if let Some(status) = group.0.try_wait()? {
-            return Ok(Ending::Exit(status));
-        } else if begin.elapsed() > limit {
-            return Ok(Ending::Timeout);
-        }
-        thread::sleep(
-            (begin.elapsed() / 8).clamp(Duration::from_micros(500), POLLING_INTERVAL_MAX),
-        );
-    }
-    Ok(Ending::Cut)
 }
 
 impl Native {
@@ -135,14 +96,8 @@ impl Native {
     }
 
     fn run(&mut self, case: &Case, timeout: Timeout) -> io::Result<()> {
-        let folder = scratch::folder()?;
-        let [path, temporary] = ["output", "t"].map(|name| folder.path().join(name));
-        fs::create_dir(&temporary)?;
-        let (log, mut command) = (File::create(&path)?, case.invocation.command());
-        command.env("TMPDIR", temporary).stdout(log.try_clone()?).stderr(log.try_clone()?);
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        let failure = match wait(Group(command.spawn()?), &log, timeout.time)? {
+        let (ending, output) = process::run(&case.invocation, Streams::Both, timeout.time)?;
+        let failure = match ending {
             Ending::Exit(status) if status.success() => {
                 self.passes += 1;
                 return Ok(());
@@ -158,8 +113,7 @@ impl Native {
         };
         self.failures += 1;
         if self.failures == 1 {
-            let bytes = fs::read(path)?;
-            self.output.extend(String::from_utf8_lossy(&bytes).lines().map(without_colours));
+            self.output.extend(output.lines().map(without_colours));
             self.output.push(failure);
         }
         Ok(())
