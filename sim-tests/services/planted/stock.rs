@@ -65,7 +65,8 @@ fn both_runtimes_repeat_under_all_faults() {
 #[tokio::test]
 async fn redis_forgets_in_a_crash() {
     let cluster = || {
-        let cache = Cluster::new().command("cache", 6379, "redis-server --protected-mode no");
+        let cache =
+            Cluster::new().server_command("cache", 6379, "redis-server --protected-mode no");
         cache.clients(1, async |mut client| {
             let mut last = 0;
             while let Some(step) = client.next().await {

@@ -47,8 +47,18 @@ impl<O: Object> Cluster<O> {
     ///
     /// The `line` is split into words, and gets no shell. It may have the placeholders of a cluster
     /// file, such as `{here}` for the folder of the package.
-    pub fn command(self, name: impl Into<String>, port: u16, line: impl Into<String>) -> Self {
+    pub fn server_command(
+        self,
+        name: impl Into<String>,
+        port: u16,
+        line: impl Into<String>,
+    ) -> Self {
         self.server(Server::new([name], Program::command(line)).port(port))
+    }
+
+    /// Another name for [`server_command`](Self::server_command).
+    pub fn command(self, name: impl Into<String>, port: u16, line: impl Into<String>) -> Self {
+        self.server_command(name, port, line)
     }
 
     /// Adds servers that need more than a port, such as a start order, a setup or files.
