@@ -12,13 +12,15 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 8] = [
+const PROGRAMS: [(&str, &str); 10] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
     ("sudo", ""),
     (".ci/containers", ""),
     (".ci/wine", ""),
+    ("sim-tests/existing-tests/measure.py", ""),
+    ("target/debug/examples/confine", ""),
     ("sim-tests/races/measure", ""),
     (SEEDBED, "cp -r computed/. \"$3\""),
 ];

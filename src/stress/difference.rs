@@ -68,8 +68,8 @@ impl Display for Cause {
                 f.write_str("a loop without a system call is far slower than natively")
             }
             Cause::Unknown => f.write_str(
-                "computing takes no simulated time, threads take turns, and the servers and \
-                 processes of your machine can't be reached",
+                "computing takes no simulated time, threads take turns, files have no holes, and \
+                 the servers and processes of your machine can't be reached",
             ),
         }
     }
