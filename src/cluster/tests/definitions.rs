@@ -155,7 +155,8 @@ fn a_new_cluster_file_has_the_defaults_of_a_test() {
 #[test]
 fn a_file_has_a_key_for_each_method_of_the_builder() {
     let of_closures = "servers blocking_servers clients blocking_clients blocking may_catch_panics";
-    let shorthands = "client_command date_at posix_file_system latency restart_after_exit";
+    let shorthands =
+        "client_command server_command date_at posix_file_system latency restart_after_exit";
     let sources = [
         include_str!("../cluster/nodes.rs"),
         include_str!("../cluster/faults.rs"),

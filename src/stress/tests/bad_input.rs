@@ -22,12 +22,14 @@ pub fn bad_input_names_its_cause() {
     ] {
         project.run(&format!("cargo seedbed {arguments}")).expect(2, &[cause]);
     }
-    let hangs_before_main = r#"
-        extern "C" fn wait() { loop { std::thread::park() } }
-        #[used] #[unsafe(link_section = ".init_array")] static START: extern "C" fn() = wait;
-    "#;
-    project.write("lib.rs", hangs_before_main);
-    project.run("cargo seedbed test --lib --cpu-limit 1s").expect(2, &["can't list its tests"]);
+    let endless_runner = "
+        #![feature(custom_test_frameworks)]
+        #![test_runner(wait)]
+        fn wait(_: &[&()]) { loop { std::thread::park() } }
+    ";
+    project.write("lib.rs", endless_runner);
+    let line = "RUSTC_BOOTSTRAP=1 cargo seedbed test --lib --cpu-limit 1s";
+    project.run(line).expect(2, &["can't list its tests"]);
     project.write("lib.rs", "fn");
     project.run("cargo seedbed test").expect(2, &["lib.rs:1", "no test has run"]);
     fs::remove_file(project.path("Cargo.toml")).unwrap();
