@@ -28,9 +28,11 @@ fn its_bug_is_found_and_kept_and_its_fix_holds() {
         !has_passed && output.contains("gives the balance") && output.contains("kept: "),
         "{output}"
     );
-    let requests =
-        Vec::from_iter(output.lines().filter_map(|line| Some(line.split_once(": POST ")?.1)));
-    assert!(requests.windows(2).any(|it| it[0] == it[1]), "no deposit is listed twice:\n{output}");
+    let mut panics = output.lines().filter_map(|line| line.split_once(" panics at "));
+    let (client, rest) = panics.next().expect(&output);
+    let deposit = rest.split(' ').skip_while(|word| *word != "deposit").nth(1).expect(&output);
+    let request = format!(": POST /{client}/{deposit} ");
+    assert!(output.matches(&request).count() > 1, "`{request}` is not listed twice:\n{output}");
 
     let path = folder.join("src/lib.rs");
     let original = fs::read_to_string(&path).unwrap();
