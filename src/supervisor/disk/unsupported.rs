@@ -10,11 +10,12 @@ use super::report::{Originals, PowerLoss, Revived, Uncovered};
 pub(crate) struct Recorder {
     pub watches_mappings: bool,
     pub has_total_sync_failures: bool,
+    pub is_unreported: Option<fn(&Path) -> bool>,
 }
 
 impl Recorder {
     pub fn new(_: Option<PathBuf>) -> Self {
-        Self { watches_mappings: false, has_total_sync_failures: false }
+        Self { watches_mappings: false, has_total_sync_failures: false, is_unreported: None }
     }
 
     pub fn add_directory(&mut self, _: PathBuf) {}
