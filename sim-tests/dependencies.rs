@@ -64,7 +64,7 @@ fn the_test_of_a_service_gets_neither_the_engine_nor_the_judges() {
     let (plain, judged) = (packages(&tree), packages(&[&tree[..], &["--all-features"]].concat()));
     assert!(!plain.contains("seedbed-judge") && judged.contains("seedbed-judge"));
     assert!(!judged.contains("seedbed-engine") && !judged.contains("clap"));
-    assert!(plain.len() <= 56, "{plain:?}");
+    assert!(plain.len() <= 57, "{plain:?}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ pub fn cancel_steps_if(condition: fn() -> bool) {
     CONDITION.get_or_init(|| condition);
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 pub(crate) fn is_cancelled() -> bool {
     CONDITION.get().is_some_and(|condition| condition())
 }

@@ -1,5 +1,5 @@
 //! The core files of the moments at which a program fails, for a debugger.
-#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#![cfg_attr(not(supervised), allow(dead_code))]
 
 use std::cell::RefCell;
 use std::io;

@@ -62,7 +62,7 @@
 //! - CPU time and memory are sampled, so the step that exceeds their limits may vary.
 //! - The host's soft limit on open files is raised to its hard limit.
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#[cfg_attr(not(supervised), allow(dead_code))]
 mod busy_loops;
 mod cancellation;
 mod core_files;
@@ -71,7 +71,7 @@ mod devices;
 pub mod disk;
 mod identity;
 mod launch;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod linux;
 #[doc(hidden)]
 pub mod local;
@@ -88,13 +88,13 @@ mod real;
 #[doc(hidden)]
 pub mod stack;
 mod time;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(supervised))]
 mod unsupported;
 mod usage;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 use linux as platform;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(supervised))]
 use unsupported as platform;
 
 pub use launch::{Launch, Rules};
@@ -104,7 +104,7 @@ pub use process::Process;
 pub use real::RealProcess;
 
 /// The numbers of the system calls and the manual's page on them, exported for tests.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 #[doc(hidden)]
 pub mod syscalls {
     pub use crate::linux::syscall_page::{numbers, page};
@@ -113,7 +113,7 @@ pub mod syscalls {
 /// Whether this operating system and processor have a supervisor. Even then it may lack a
 /// permission: see [`availability`].
 #[doc(hidden)]
-pub const IS_SUPPORTED: bool = cfg!(all(target_os = "linux", target_arch = "x86_64"));
+pub const IS_SUPPORTED: bool = cfg!(supervised);
 
 /// Checks whether a [`Process`] can run here, by supervising a shell. The error says why not.
 pub fn availability() -> Result<(), String> {

@@ -276,7 +276,7 @@ impl Capture {
     }
 
     /// Treats an unfinished line of stdout as a complete one.
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(supervised)]
     pub fn end_line(&mut self) {
         if !self.partial_line.is_empty() {
             let line = std::mem::take(&mut self.partial_line);
@@ -310,7 +310,7 @@ impl Capture {
     }
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 impl Capture {
     fn line_counts(&self) -> LineCounts {
         LineCounts { stdout: self.lines.len(), stderr: self.stderr_lines }

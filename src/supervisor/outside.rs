@@ -1,5 +1,5 @@
 //! The files that the programs of a run write outside their folders, and so share with other runs.
-#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#![cfg_attr(not(supervised), allow(dead_code))]
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -79,6 +79,12 @@ pub(crate) fn is_of_runtime(path: &str, function: Option<&str>) -> bool {
     stem(path).is_some_and(|stem| LIBRARIES.contains(&stem))
         || crate_of(name).is_some_and(|name| CRATES.contains(&name))
         || PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        || is_outline_atomic(name)
+}
+
+/// Whether `function` is one that compilers for arm64 call for an atomic read-modify-write.
+pub(crate) fn is_outline_atomic(function: &str) -> bool {
+    function.starts_with("__aarch64_")
 }
 
 /// The name of a file without its version or hash: `libc` for `libc.so.6` and for `libc-2.31.so`.

@@ -1,5 +1,5 @@
 //! The one type of virtual time. Only the public interface has plain numbers.
-#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#![cfg_attr(not(supervised), allow(dead_code))]
 
 use std::ops::{Add, Div, Rem, Sub};
 

@@ -33,9 +33,9 @@ pub struct Image {
     /// repetitions.
     pub signature: u64,
     /// The crash outcome of each operation that is not kept, by its serial number.
-    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+    #[cfg_attr(not(supervised), allow(dead_code))]
     pub(super) outcomes: BTreeMap<u64, CrashOutcome>,
     /// The file and the offset of each page that the image lacks because its sync has failed.
-    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+    #[cfg_attr(not(supervised), allow(dead_code))]
     pub(super) evicted: Vec<(Identity, u64)>,
 }

@@ -12,27 +12,27 @@
 //!
 //! This is the interface for `seedbed-programs`, and it is not stable.
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod contents;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod copy;
 mod image;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod inode;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod log;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod names;
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#[cfg_attr(not(supervised), allow(dead_code))]
 mod outcome;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod pages;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod recorder;
 mod report;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(supervised))]
 mod unsupported;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod writeback;
 
 use std::cell::{RefCell, RefMut};
@@ -40,15 +40,15 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 pub use copy::{copy_directory, copy_with_targets, digest_of_directory, set_modified};
 pub use image::{Image, LostOperation};
 pub use report::{Origin, PowerLoss, Uncovered};
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(supervised))]
 use unsupported::Recorder;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(supervised))]
 pub use unsupported::{copy_directory, copy_with_targets, digest_of_directory, set_modified};
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 pub(crate) use {
     contents::Edit, copy::entries_below, inode::Identity, inode::path_of, log::Scope,
     outcome::PAGE, recorder::Recorder,

@@ -1,19 +1,24 @@
-//! The structs of Linux's system calls on x86-64, as they lie in a program's memory.
+//! The structs of Linux's system calls, as they lie in a program's memory. `arch` has those whose
+//! layouts depend on the processor.
 //!
 //! Pointers are addresses in that program. The fields have the names of Linux's headers, without
 //! their prefixes, and all padding is explicit.
 
 use nix::errno::Errno;
-use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 use crate::time::{SECOND, Time};
 
 /// Declares structs that can be read from and written to a program's memory.
 macro_rules! plain_structs {
     ($($declaration:item)*) => {
-        $(#[repr(C)] #[derive(Clone, Copy, FromBytes, Immutable, IntoBytes)] $declaration)*
+        $(
+            #[repr(C)]
+            #[derive(Clone, Copy, zerocopy::FromBytes, zerocopy::Immutable, zerocopy::IntoBytes)]
+            $declaration
+        )*
     };
 }
+pub(super) use plain_structs;
 
 plain_structs! {
     /// A `timespec` or a `timeval`.
@@ -273,25 +278,6 @@ plain_structs! {
         pub rest: [i64; 14],
     }
 
-    /// The `stat` of a file.
-    pub(super) struct Stat {
-        pub dev: u64,
-        pub ino: u64,
-        pub nlink: u64,
-        pub mode: u32,
-        pub uid: u32,
-        pub gid: u32,
-        pub padding: u32,
-        pub rdev: u64,
-        pub size: u64,
-        pub blksize: u64,
-        pub blocks: u64,
-        pub atime: Timespec,
-        pub mtime: Timespec,
-        pub ctime: Timespec,
-        pub unused: [i64; 3],
-    }
-
     /// The `statx` of a file. A `statx_timestamp` has the layout of a `timespec`.
     pub(super) struct Statx {
         pub mask: u32,
@@ -348,16 +334,6 @@ plain_structs! {
         /// The process that has created the segment, and the last one that has used it.
         pub pids: [i32; 2],
         pub rest: [u64; 3],
-    }
-
-    /// The status of a set of semaphores.
-    pub(super) struct SemidDs {
-        pub perm: IpcPerm,
-        /// The time of the last `semop`, or 0 before the first.
-        pub otime: i64,
-        pub padding: u64,
-        pub ctime: i64,
-        pub rest: [u64; 4],
     }
 
     /// The status of a message queue.
@@ -466,6 +442,6 @@ assert_sizes! {
     Siginfo: siginfo_t, SignalfdSiginfo: signalfd_siginfo, Iovec: iovec, Msghdr: msghdr,
     Pollfd: pollfd, SockaddrIn: sockaddr_in, Linger: linger, SockFprog: sock_fprog,
     SockFilter: sock_filter, SockaddrIn6: sockaddr_in6, SockaddrNl: sockaddr_nl,
-    Nlmsghdr: nlmsghdr, Ifreq: ifreq, Ifconf: ifconf, Cmsghdr: cmsghdr, Timex: timex, Stat: stat,
-    Statfs: statfs, ShmidDs: shmid_ds, SemidDs: semid_ds, MsqidDs: msqid_ds, Sembuf: sembuf
+    Nlmsghdr: nlmsghdr, Ifreq: ifreq, Ifconf: ifconf, Cmsghdr: cmsghdr, Timex: timex,
+    Statfs: statfs, ShmidDs: shmid_ds, MsqidDs: msqid_ds, Sembuf: sembuf
 }

@@ -2,22 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use iced_x86::{Decoder, DecoderOptions};
 use nix::Result;
 
-use super::displaced;
-use super::instruction::{Instruction, LENGTH_MAX};
+use super::arch::{self, BREAKPOINT, Instruction, LENGTH_MAX, SYSTEM_CALL};
 use super::tracee::Tracee;
 
-const INT3: u8 = 0xcc;
-const LOCK_PREFIX: u8 = 0xf0;
-const SYSCALL: [u8; 2] = [0x0f, 0x05];
+/// The bytes of code that a breakpoint replaces.
+type Replaced = [u8; BREAKPOINT.len()];
 
 /// The software breakpoints of one process.
 #[derive(Default)]
 pub(super) struct Breakpoints {
-    /// For each address, the byte that `int3` replaces.
-    replaced: BTreeMap<u64, u8>,
+    /// For each address, the code without its breakpoint.
+    replaced: BTreeMap<u64, Replaced>,
     /// The results of `copy` so far.
     copies: BTreeMap<u64, Option<Vec<u8>>>,
 }
@@ -30,8 +27,13 @@ impl Breakpoints {
     /// Reads `length` bytes at `address`, as they are without breakpoints.
     pub fn read(&self, tracee: Tracee, address: u64, length: usize) -> Result<Vec<u8>> {
         let mut bytes = tracee.read(address, length)?;
-        for (at, byte) in self.replaced.range(address..address + length as u64) {
-            bytes[(at - address) as usize] = *byte;
+        let first = address.saturating_sub(BREAKPOINT.len() as u64 - 1);
+        for (start, replaced) in self.replaced.range(first..address + length as u64) {
+            for (at, byte) in (*start..).zip(replaced) {
+                if let Some(shown) = bytes.get_mut(at.wrapping_sub(address) as usize) {
+                    *shown = *byte;
+                }
+            }
         }
         Ok(bytes)
     }
@@ -48,36 +50,31 @@ impl Breakpoints {
     /// The [code](Self::code) at `address`, if the instruction there can have a breakpoint.
     pub fn breakable_code(&self, tracee: Tracee, address: u64) -> Option<u64> {
         let bytes = self.read(tracee, address.checked_sub(1)?, 9).ok()?;
-        // glibc jumps over this prefix while there is one thread. With it, `int3` is illegal.
-        let decoded =
-            || Decoder::new(64, &[&bytes[..], &[0; 8]].concat(), DecoderOptions::NONE).decode();
-        let may_be_locked =
-            bytes[0] == LOCK_PREFIX && bytes[1] != LOCK_PREFIX && !decoded().is_invalid();
-        (!may_be_locked).then(|| u64::from_le_bytes(bytes[1..].as_chunks().0[0]))
+        arch::is_breakable(&bytes).then(|| u64::from_le_bytes(bytes[1..].as_chunks().0[0]))
     }
 
-    /// Whether the byte before `address` has the value of the prefix `lock`.
+    /// Whether the byte before `address` has the value of a prefix for atomic instructions.
     pub fn follows_lock_byte(&self, tracee: Tracee, address: u64) -> bool {
-        self.read(tracee, address.wrapping_sub(1), 1) == Ok(vec![LOCK_PREFIX])
+        self.read(tracee, address.wrapping_sub(1), 1).is_ok_and(|it| arch::is_lock_prefix(it[0]))
     }
 
     /// Sets a breakpoint at `address`, unless the eight bytes there differ from `code`.
     pub fn insert(&mut self, tracee: Tracee, address: u64, code: u64) {
         if !self.contains(address)
             && self.breakable_code(tracee, address) == Some(code)
-            && tracee.write_code(address, &[INT3]).is_ok()
+            && tracee.write_code(address, &BREAKPOINT).is_ok()
         {
-            self.replaced.insert(address, code.to_le_bytes()[0]);
+            self.replaced.insert(address, code.to_le_bytes().as_chunks().0[0]);
         }
     }
 
     pub fn remove(&mut self, tracee: Tracee, address: u64) {
         self.copies.remove(&address);
         // A library may have been unloaded since.
-        if let Some(byte) = self.replaced.remove(&address)
-            && tracee.read(address, 1).is_ok_and(|present| present == [INT3])
+        if let Some(replaced) = self.replaced.remove(&address)
+            && tracee.read_value(address) == Ok(BREAKPOINT)
         {
-            let _ = tracee.write_code(address, &[byte]);
+            let _ = tracee.write_code(address, &replaced);
         }
     }
 
@@ -87,11 +84,11 @@ impl Breakpoints {
         }
     }
 
-    /// The [copy](displaced::copy_of) with which a thread can pass the breakpoint at `address`.
+    /// The [copy](arch::displaced_copy) with which a thread can pass the breakpoint at `address`.
     pub fn copy(&mut self, tracee: Tracee, address: u64) -> Option<&[u8]> {
         if !self.copies.contains_key(&address) {
             let code = self.read(tracee, address, LENGTH_MAX).ok()?;
-            self.copies.insert(address, displaced::copy_of(address, &code));
+            self.copies.insert(address, arch::displaced_copy(address, &code));
         }
         self.copies[&address].as_deref()
     }
@@ -100,27 +97,27 @@ impl Breakpoints {
     ///
     /// Returns the wait status if the thread stops for another reason.
     pub fn step(&self, tracee: Tracee, address: u64) -> Result<Option<i32>> {
-        let Some(byte) = self.replaced.get(&address) else { return tracee.step() };
-        tracee.write_code(address, &[*byte])?;
-        let other_stop = tracee.step()?;
+        let Some(replaced) = self.replaced.get(&address) else { return arch::step(tracee) };
+        tracee.write_code(address, replaced)?;
+        let other_stop = arch::step(tracee)?;
         // It fails if the process has ended.
-        let _ = tracee.write_code(address, &[INT3]);
+        let _ = tracee.write_code(address, &BREAKPOINT);
         Ok(other_stop)
     }
 }
 
-/// Calls `execute` without a breakpoint at the `syscall` instruction that ends at `end`. A
-/// breakpoint may have been set there while the thread was waiting in that call.
+/// Calls `execute` without a breakpoint at the system call that ends at `end`. A breakpoint
+/// may have been set there while the thread was waiting in that call.
 pub(super) fn suspended_at_call<T>(
     tracee: Tracee,
     end: u64,
     execute: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
-    let address = end - SYSCALL.len() as u64;
-    if tracee.read(address, 1)? != [INT3] {
+    let address = end - SYSTEM_CALL.len() as u64;
+    if tracee.read_value::<Replaced>(address)? != BREAKPOINT {
         return execute();
     }
-    tracee.write_code(address, &SYSCALL[..1])?;
+    tracee.write_code(address, &SYSTEM_CALL[..BREAKPOINT.len()])?;
     let result = execute()?;
-    tracee.write_code(address, &[INT3]).map(|()| result)
+    tracee.write_code(address, &BREAKPOINT).map(|()| result)
 }

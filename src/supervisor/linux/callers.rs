@@ -1,8 +1,9 @@
 //! Names the callers of a preemption point, which tell its passes apart.
 //!
 //! Without inlining, all locks of a program share one atomic instruction. A thread may pass it
-//! thousands of times, so this unwinder follows only `rsp` and `rbp`, and keeps each rule that it
-//! has looked up. Code without an `.eh_frame_hdr` or without symbols has no callers.
+//! thousands of times, so this unwinder follows only the stack pointer and the frame pointer, and
+//! keeps each rule that it has looked up. Code without an `.eh_frame_hdr` or without symbols has no
+//! callers.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -12,10 +13,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use elf::ElfStream;
 use gimli::{
     BaseAddresses, CfaRule, EhFrame, EhFrameHdr, LittleEndian, RegisterRule, UnwindContext,
-    UnwindSection, X86_64,
+    UnwindSection,
 };
-use nix::libc::user_regs_struct;
 
+use super::arch::Registers;
+use super::arch::frames::{FRAME_POINTER, RETURN_ADDRESS, STACK_POINTER, VENDOR};
 use super::file_cache::FileCache;
 use super::mappings::{FilePosition, Mappings};
 use super::symbols::Symbols;
@@ -42,12 +44,19 @@ pub(super) struct Context {
 /// How the frame of a function's caller is found.
 #[derive(Clone, Copy)]
 struct Rule {
-    /// Whether the canonical frame address is relative to `rbp`, and not to `rsp`.
-    is_from_rbp: bool,
+    /// Whether the canonical frame address is relative to the frame pointer, and not to the stack
+    /// pointer.
+    is_from_frame_pointer: bool,
     offset: i64,
-    /// Where the caller's `rbp` is saved, relative to the canonical frame address.
-    saved_rbp: Option<i64>,
+    /// Where the caller's frame pointer is saved, relative to the canonical frame address.
+    saved_frame_pointer: Option<i64>,
+    /// Where the return address is saved in the same way, unless it is still in a register.
+    saved_return: Option<i64>,
 }
+
+/// The rule of a function that has no frame.
+const LEAF: Rule =
+    Rule { is_from_frame_pointer: false, offset: 0, saved_frame_pointer: None, saved_return: None };
 
 /// What is known about the frame of a function at one of its instructions.
 #[derive(Clone, Default)]
@@ -82,24 +91,30 @@ impl CallFrames {
 
     fn rule_at(&self, address: u64) -> Option<Rule> {
         let index = EhFrameHdr::new(&self.index, LittleEndian).parse(&self.bases, 8).ok()?;
-        let (entries, context) =
-            (EhFrame::new(&self.entries, LittleEndian), &mut UnwindContext::new());
-        let (table, common) = (index.table()?, EhFrame::cie_from_offset);
+        let mut entries = EhFrame::new(&self.entries, LittleEndian);
+        entries.set_vendor(VENDOR);
+        let (table, context) = (index.table()?, &mut UnwindContext::new());
+        let common = EhFrame::cie_from_offset;
         let row = table.unwind_info_for_address(&entries, &self.bases, context, address, common);
-        let row =
-            row.ok().filter(|it| it.register(X86_64::RA) == Some(RegisterRule::Offset(-8)))?;
+        // Outline atomics and the linker's stubs may have no entry.
+        let Ok(row) = row else { return Some(LEAF) };
         let &CfaRule::RegisterAndOffset {
-            register: register @ (X86_64::RBP | X86_64::RSP),
+            register: base @ (FRAME_POINTER | STACK_POINTER),
             offset,
         } = row.cfa()
         else {
             return None;
         };
-        let saved_rbp = match row.register(X86_64::RBP) {
+        let saved = |register| match row.register(register) {
             Some(RegisterRule::Offset(offset)) => Some(offset),
             _ => None,
         };
-        Some(Rule { is_from_rbp: register == X86_64::RBP, offset, saved_rbp })
+        Some(Rule {
+            is_from_frame_pointer: base == FRAME_POINTER,
+            offset,
+            saved_frame_pointer: saved(FRAME_POINTER),
+            saved_return: saved(RETURN_ADDRESS),
+        })
     }
 
     fn frame_at(&self, FilePosition { path, offset }: &FilePosition) -> Frame {
@@ -157,18 +172,23 @@ impl Unwinder {
     pub fn unwind(
         &mut self,
         tracee: Tracee,
-        registers: &user_regs_struct,
+        registers: &Registers,
         take: &mut dyn FnMut(u64, &Option<Arc<str>>) -> bool,
     ) -> Option<()> {
-        let user_regs_struct { mut rsp, mut rbp, rip, .. } = *registers;
-        let (mut stack, mut rule) = (Window::default(), self.frame_at(tracee, rip).rule?);
+        let (mut top, mut frame_pointer) = (registers.sp(), registers.frame_pointer());
+        let (mut stack, mut link) = (Window::default(), registers.link());
+        let mut rule = self.frame_at(tracee, registers.pc()).rule?;
         loop {
-            let base = if rule.is_from_rbp { rbp } else { rsp };
-            rsp = base.checked_add_signed(rule.offset).filter(|outer| *outer > rsp)?;
-            if let Some(offset) = rule.saved_rbp {
-                rbp = stack.word(tracee, rsp.wrapping_add_signed(offset))?;
+            let base = if rule.is_from_frame_pointer { frame_pointer } else { top };
+            // Only the innermost function can have its return address in a register.
+            let link = link.take().filter(|_| rule.saved_return.is_none());
+            let is_outer = |address: &u64| *address > top || *address == top && link.is_some();
+            top = base.checked_add_signed(rule.offset).filter(is_outer)?;
+            if let Some(offset) = rule.saved_frame_pointer {
+                frame_pointer = stack.word(tracee, top.wrapping_add_signed(offset))?;
             }
-            let return_address = stack.word(tracee, rsp.wrapping_sub(8))?;
+            let return_address =
+                link.or_else(|| stack.word(tracee, top.wrapping_add_signed(rule.saved_return?)))?;
             // A call may be the last instruction of its function.
             let frame = self.frame_at(tracee, return_address.checked_sub(1)?);
             if !take(return_address, &frame.name) {
@@ -179,7 +199,7 @@ impl Unwinder {
     }
 
     /// The callers of a thread with these `registers`.
-    pub fn callers(&mut self, tracee: Tracee, registers: &user_regs_struct) -> Context {
+    pub fn callers(&mut self, tracee: Tracee, registers: &Registers) -> Context {
         let (mut context, mut frames) = (Context::default(), 0);
         self.unwind(tracee, registers, &mut |address, name| {
             context.names.extend(name.clone());

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use nix::libc;
 
 use super::shared::{Shared, read_word};
-use super::sys::{HASH_OFFSET, READS_MAX, TICK, Word};
+use super::vdso_layout::{HASH_OFFSET, READS_MAX, TICK, Word};
 use crate::Rules;
 use crate::devices::Boot;
 use crate::time::{FOREVER, SECOND, Time};

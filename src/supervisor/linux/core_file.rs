@@ -9,11 +9,11 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use elf::abi::{EM_X86_64, ET_CORE, PF_R, PF_W, PF_X, PT_LOAD, PT_NOTE};
-use nix::libc::{self, user_regs_struct};
-use nix::sys::ptrace;
-use zerocopy::{Immutable, IntoBytes};
+use elf::abi::{ET_CORE, PF_R, PF_W, PF_X, PT_LOAD, PT_NOTE};
+use nix::libc;
+use zerocopy::{FromZeros, Immutable, IntoBytes};
 
+use super::arch::{CoreRegisters, ELF_MACHINE, Registers};
 use super::credentials;
 use super::mappings::{Region, regions};
 use super::tracee::Tracee;
@@ -56,27 +56,15 @@ struct SegmentHeader {
 }
 
 /// `elf_prstatus`, the state of a thread.
-#[derive(Default, IntoBytes, Immutable)]
+#[derive(FromZeros, IntoBytes, Immutable)]
 #[repr(C)]
 struct ThreadStatus {
     signals: [u64; 4],
     /// The ids of the thread, of its parent, of its process group and of its session.
     ids: [i32; 4],
     times: [u64; 8],
-    registers: [u64; 27],
+    registers: CoreRegisters,
     has_floating_point_registers: u64,
-}
-
-#[rustfmt::skip]
-fn in_order(registers: user_regs_struct) -> [u64; 27] {
-    let user_regs_struct {
-        r15, r14, r13, r12, rbp, rbx, r11, r10, r9, r8, rax, rcx, rdx, rsi, rdi, orig_rax, rip, cs,
-        eflags, rsp, ss, fs_base, gs_base, ds, es, fs, gs,
-    } = registers;
-    [
-        r15, r14, r13, r12, rbp, rbx, r11, r10, r9, r8, rax, rcx, rdx, rsi, rdi, orig_rax, rip, cs,
-        eflags, rsp, ss, fs_base, gs_base, ds, es, fs, gs,
-    ]
 }
 
 /// A note of the owner `CORE`. The length of `contents` is a multiple of four.
@@ -120,8 +108,8 @@ pub(super) fn write(path: &Path, threads: &[(i32, Tracee)]) -> io::Result<PathBu
     let in_proc = |name: &str| first.proc_path(name);
     let mut notes = note(libc::NT_AUXV, &fs::read(in_proc("auxv"))?);
     for &(id, tracee) in threads {
-        let registers = in_order(ptrace::getregs(tracee.0)?);
-        let status = ThreadStatus { ids: [id, 0, 0, 0], registers, ..ThreadStatus::default() };
+        let registers = Registers::of(tracee)?.for_core_file();
+        let status = ThreadStatus { ids: [id, 0, 0, 0], registers, ..ThreadStatus::new_zeroed() };
         notes.extend(note(libc::NT_PRSTATUS, status.as_bytes()));
     }
     let mut memory = Vec::from_iter(regions(first).iter().filter_map(segment));
@@ -129,7 +117,7 @@ pub(super) fn write(path: &Path, threads: &[(i32, Tracee)]) -> io::Result<PathBu
         // The file has 64 bits, is little-endian, and has the version 1.
         identification: *b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0",
         kind: ET_CORE,
-        machine: EM_X86_64,
+        machine: ELF_MACHINE,
         version: 1,
         segments_offset: size_of::<FileHeader>() as u64,
         size: size_of::<FileHeader>() as u16,

@@ -5,41 +5,38 @@
 
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::{self, user_regs_struct};
+use nix::libc;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 use zerocopy::{Immutable, IntoBytes};
 
 use super::abi::Rlimit;
-use super::sys::{self, INJECTION_BUFFER, INJECTION_OFFSET, PAGE};
-use super::tracee::{ProcFile, Tracee, checked, with_arguments};
+use super::arch::{CAN_REPLACE_ANY_CALL, NO_CALL, Registers, SYSTEM_CALL};
+use super::sys::{self, PAGE};
+use super::tracee::{ProcFile, Tracee, checked};
 use super::tracer_error::{TracerError, TracerResult};
+use super::vdso_layout::{INJECTION_BUFFER, INJECTION_OFFSET};
 
-const SYSCALL_INSTRUCTION: i64 = 0x050f;
-const CODE_SEGMENT_64_BITS: u64 = 0x33;
 /// The `si_code` of a seccomp stop, which is also its wait status without the lowest byte.
 const SECCOMP_STOP: i32 = libc::SIGTRAP | libc::PTRACE_EVENT_SECCOMP << 8;
 /// The events at which a thread stops within a `clone`.
 const CLONE_EVENTS: [i32; 2] = [libc::PTRACE_EVENT_CLONE, libc::PTRACE_EVENT_FORK];
-/// The number that makes Linux skip a system call.
-pub(super) const NO_CALL: u64 = u64::MAX;
 
 /// Makes the system call `number` in a process that has not yet run its first instruction.
 pub(super) fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> Result<u64> {
-    let saved = ptrace::getregs(tracee.0)?;
-    if saved.cs != CODE_SEGMENT_64_BITS {
+    let saved = Registers::of(tracee)?;
+    if !saved.has_64_bits() {
         let remedy = "The supervisor runs only 64-bit programs";
         return Err(TracerError::record("loading the program", Errno::ENOEXEC, Some(remedy)));
     }
-    let entry = saved.rip as ptrace::AddressType;
+    let entry = saved.pc() as ptrace::AddressType;
     let code = ptrace::read(tracee.0, entry).of_tracer("ptrace(PTRACE_PEEKDATA)")?;
-    ptrace::write(tracee.0, entry, SYSCALL_INSTRUCTION).of_tracer("ptrace(PTRACE_POKEDATA)")?;
-    let registers = user_regs_struct { rax: number as u64, ..with_arguments(saved, arguments) };
-    ptrace::setregs(tracee.0, registers)?;
+    tracee.write_code(saved.pc(), &SYSTEM_CALL).of_tracer("ptrace(PTRACE_POKEDATA)")?;
+    saved.with_next_call(number).with_arguments(arguments).store(tracee)?;
     tracee.run_to_call_boundary()?;
     let result = tracee.run_to_call_boundary()?;
     ptrace::write(tracee.0, entry, code)?;
-    ptrace::setregs(tracee.0, saved)?;
+    saved.store(tracee)?;
     checked(result).map(i64::cast_unsigned)
 }
 
@@ -47,7 +44,7 @@ pub(super) fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> Result<u
 /// and the longest seccomp program has 32 kB.
 pub(super) fn scratch(tracee: Tracee, size: usize) -> Result<u64> {
     // Runs depend on what is left on the stack, so the usual address must stay as it is.
-    Ok(ptrace::getregs(tracee.0)?.rsp - size.next_multiple_of(4 * PAGE) as u64)
+    Ok(Registers::of(tracee)?.sp() - size.next_multiple_of(4 * PAGE) as u64)
 }
 
 /// Calls `work` with the address of a page of [`scratch`] memory, and then restores that page.
@@ -67,15 +64,19 @@ pub(super) fn with_scratch<T>(tracee: Tracee, work: impl FnOnce(u64) -> Result<T
 pub(super) struct Injector {
     pub tracee: Tracee,
     /// The registers with which the thread enters the loop.
-    registers: user_regs_struct,
+    registers: Registers,
     /// The addresses of the unused part of the buffer for arguments.
     buffer: std::ops::Range<u64>,
 }
 
 impl Injector {
-    fn set_call(&self, number: u64, arguments: &[u64]) -> Result<()> {
-        let registers = with_arguments(self.registers, arguments);
-        ptrace::setregs(self.tracee.0, user_regs_struct { orig_rax: number, ..registers })
+    fn set_call(&self, number: i64, arguments: &[u64]) -> Result<()> {
+        self.registers.with_arguments(arguments).with_call(number).store(self.tracee)
+    }
+
+    /// Skips the call at which the thread may be, and runs it to the loop's own call.
+    fn enter_loop(&self) -> Result<()> {
+        self.set_call(NO_CALL, &[]).and_then(|()| self.run_to_trap())
     }
 
     fn run_to_trap(&self) -> Result<()> {
@@ -98,9 +99,9 @@ impl Injector {
 
     /// Makes the system call `number`, which must not block.
     pub fn call(&self, number: i64, arguments: &[u64]) -> Result<u64> {
-        self.set_call(number as u64, arguments)?;
+        self.set_call(number, arguments)?;
         self.run_to_trap()?;
-        checked(ptrace::getregs(self.tracee.0)?.rbx.cast_signed()).map(i64::cast_unsigned)
+        checked(Registers::of(self.tracee)?.injected_result()).map(i64::cast_unsigned)
     }
 
     /// Creates a thread or a process with these `flags` of `clone`. It is in the same loop, and
@@ -115,7 +116,7 @@ impl Injector {
     /// Kills and reaps the thread's process, which must have no other thread.
     pub fn kill(&self) {
         // The id of a process that has been reaped may belong to another one.
-        if ptrace::getregs(self.tracee.0).is_ok() {
+        if Registers::of(self.tracee).is_ok() {
             let _ = sys::send_signal(self.tracee.0, None, libc::SIGKILL);
             let _ = sys::wait_for(self.tracee.0);
         }
@@ -150,16 +151,16 @@ impl Injector {
 
 /// The signals that `tracee` blocks, if its last call may have replaced its mask for a wait. Such a
 /// mask holds until the signal that has ended the wait is delivered.
-fn mask_of_wait(tracee: Tracee, registers: &user_regs_struct) -> Option<u64> {
+fn mask_of_wait(tracee: Tracee, registers: &Registers) -> Option<u64> {
     use libc::{SYS_epoll_pwait, SYS_epoll_pwait2, SYS_ppoll, SYS_pselect6, SYS_rt_sigsuspend};
     let waits = [SYS_epoll_pwait, SYS_epoll_pwait2, SYS_ppoll, SYS_pselect6, SYS_rt_sigsuspend];
-    let is_wait = waits.contains(&registers.orig_rax.cast_signed());
+    let is_wait = waits.contains(&registers.call());
     is_wait.then(|| ProcFile::read(tracee.0, "status").number("SigBlk", 16))?
 }
 
 /// Whether `tracee` has stopped at the entry into a trapped system call.
 pub(super) fn is_at_entry(tracee: Tracee) -> Result<bool> {
-    Ok(ptrace::getsiginfo(tracee.0)?.si_code == SECCOMP_STOP)
+    Ok(tracee.signal_code()? == SECCOMP_STOP)
 }
 
 /// Lets `work` make system calls in the stopped thread `tracee`, whose process has the shared
@@ -170,32 +171,39 @@ pub(super) fn with_thread<T>(
     shared: u64,
     work: impl FnOnce(&mut Injector) -> Result<T>,
 ) -> Result<T> {
-    let saved = ptrace::getregs(tracee.0)?;
-    let is_at_entry = is_at_entry(tracee)?;
+    let (mut saved, is_at_entry) = (Registers::of(tracee)?, is_at_entry(tracee)?);
     let mask_of_wait = if is_at_entry { None } else { mask_of_wait(tracee, &saved) };
+    // The thread's last call must have this argument, since Linux may restart its own call with it.
+    let first = if is_at_entry { saved.arguments()[0] } else { saved.argument_of_restart(tracee) };
     let mask = sys::swap_signal_mask(tracee.0, u64::MAX)?;
+    let start = shared + INJECTION_OFFSET as u64;
     let mut injector = Injector {
         tracee,
-        registers: user_regs_struct { rip: shared + INJECTION_OFFSET as u64, ..saved },
+        registers: saved.in_injection_loop(start, 0),
         buffer: shared + INJECTION_BUFFER.start..shared + INJECTION_BUFFER.end,
     };
-    if !is_at_entry {
-        injector.set_call(NO_CALL, &[])?;
-        injector.run_to_trap()?;
+    if !is_at_entry || !CAN_REPLACE_ANY_CALL {
+        injector.enter_loop()?;
+        saved = saved.with_hidden_of(Registers::of(tracee)?);
+        injector.registers = saved.in_injection_loop(start, 0);
     }
     let result = work(&mut injector);
+    if !CAN_REPLACE_ANY_CALL {
+        injector.registers = saved.in_injection_loop(start, first);
+        injector.enter_loop()?;
+    }
     sys::swap_signal_mask(tracee.0, mask)?;
     if !is_at_entry {
         match mask_of_wait {
             // The pending signal ends this wait too, which leaves the same two masks.
             Some(mask) => {
                 let (timeout, mask) = (injector.push(&[0_u64; 2])?, injector.push(&mask)?);
-                injector.set_call(libc::SYS_ppoll as u64, &[0, 0, timeout, mask, 8])?;
+                injector.set_call(libc::SYS_ppoll, &[first, 0, timeout, mask, 8])?;
             }
-            None => injector.set_call(libc::SYS_getpid as u64, &[])?,
+            None => injector.set_call(libc::SYS_getpid, &[first])?,
         }
         tracee.run_to_call_boundary()?;
     }
-    ptrace::setregs(tracee.0, saved)?;
+    saved.store(tracee)?;
     result
 }

@@ -7,8 +7,8 @@
 //!
 //! The address below which Linux places all further mappings can't be set. An inaccessible mapping
 //! therefore covers every value that it may have, and the dynamic linker and the vDSO move below
-//! that. Libraries and all other mappings are then exactly [`RESERVED`] bytes lower than without
-//! randomisation, so the lowest 42 bits of each address are the usual ones.
+//! that. Libraries and all other mappings are then lower by exactly its size than without
+//! randomisation, so in a usual address space the lowest 42 bits of each address stay the same.
 
 use std::fs::File;
 use std::ops::Range;
@@ -18,36 +18,62 @@ use elf::abi::{ET_DYN, PT_LOAD};
 use elf::endian::LittleEndian;
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::{self, user_regs_struct};
-use nix::sys::ptrace;
+use nix::libc;
 
 use super::abi::{PrctlMmMap, Rlimit};
+use super::arch::{Registers, UNUSED_TOP};
 use super::initial_stack::InitialStack;
 use super::injection::inject;
 use super::mappings::{Region, regions};
+use super::sys::page_size;
 use super::tracee::{ProcFile, Tracee};
 use super::tracer_error::{TracerError, TracerResult};
 
-/// The size of the inaccessible mapping. Linux randomises by at most 16 TiB and 16 GiB.
-const RESERVED: u64 = 20 << 40;
-/// The size for a program with a sanitizer, which expects its libraries in the highest 1.5 TiB. It
-/// suffices if `vm.mmap_rnd_bits` is 28, which such a program needs in a container anyway.
-const RESERVED_WITH_SANITIZER: u64 = 9 << 37;
-
-const PAGE: u64 = super::sys::PAGE as u64;
-/// The end of the address space, and of the stack.
-const TOP: u64 = (1 << 47) - PAGE;
-/// The address from which Linux rounds down to that of a position-independent executable.
-const EXECUTABLE_BASE: u64 = TOP / 3 * 2;
 /// The size of a new stack, without the pages that have the arguments and the environment.
 const STACK_SIZE: u64 = 128 << 10;
-/// The address of a temporary page, at which the process makes calls while its code moves.
-const WORK_PAGE: u64 = 0x3000_0000_0000;
-/// A free address for a mapping whose destination overlaps it.
-const DETOUR: u64 = WORK_PAGE + (1 << 30);
 
 const REMEDY: &str = "The supervisor needs this only where `personality` is refused. Start \
                       the container with `--security-opt seccomp=unconfined`";
+
+/// The address space of a process, whose size depends on the processor and on the kernel.
+#[derive(Clone, Copy)]
+struct AddressSpace {
+    size: u64,
+}
+
+impl AddressSpace {
+    /// The end of the address space, and of the stack.
+    fn top(self) -> u64 {
+        self.size - UNUSED_TOP
+    }
+
+    /// The address from which Linux rounds down to that of a position-independent executable.
+    fn executable_base(self) -> u64 {
+        self.top() / 3 * 2
+    }
+
+    /// The size of the inaccessible mapping: 20 of 128 TiB. Linux randomises by at most 16 TiB and
+    /// 16 GiB of these. A program with a sanitizer expects its libraries in the highest 1.5 TiB.
+    /// Less suffices if `vm.mmap_rnd_bits` is 28, which such a program needs in a container anyway.
+    fn reserved(self, has_sanitizer: bool) -> u64 {
+        if has_sanitizer { self.size / 1024 * 9 } else { self.size / 32 * 5 }
+    }
+
+    /// The address of a temporary page, at which the process makes calls while its code moves.
+    fn work_page(self) -> u64 {
+        self.size / 8 * 3
+    }
+
+    /// The address in the work page for the arguments of these calls.
+    fn argument(self) -> u64 {
+        self.work_page() + page_size() / 2
+    }
+
+    /// A free address for a mapping whose destination overlaps it.
+    fn detour(self) -> u64 {
+        self.work_page() + (1 << 30)
+    }
+}
 
 /// Addresses that move together, and the new address of the first.
 struct Move {
@@ -68,6 +94,7 @@ impl Move {
 
 /// Where the parts of a new process are to be.
 struct Layout {
+    space: AddressSpace,
     executable: Move,
     /// The dynamic linker and the vDSO, as far as the process has them.
     libraries: Vec<Move>,
@@ -104,11 +131,11 @@ fn memory_map(tracee: Tracee) -> PrctlMmMap {
 
 /// The address below which Linux places mappings without randomisation. It leaves room for the
 /// largest stack and a guard.
-fn usual_mmap_base(tracee: Tracee) -> Result<u64> {
-    let result = WORK_PAGE + PAGE / 2;
+fn usual_mmap_base(tracee: Tracee, space: AddressSpace) -> Result<u64> {
+    let (result, top) = (space.argument(), space.top());
     inject(tracee, libc::SYS_prlimit64, &[0, libc::RLIMIT_STACK as u64, 0, result])?;
-    let gap = tracee.read_value::<Rlimit>(result)?.cur.saturating_add(1 << 20);
-    Ok((TOP - gap.clamp(128 << 20, TOP / 6 * 5)).next_multiple_of(PAGE))
+    let gap = tracee.read_value::<Rlimit>(result)?.cur.saturating_add(256 * page_size());
+    Ok((top - gap.clamp(128 << 20, top / 6 * 5)).next_multiple_of(page_size()))
 }
 
 /// What the layout needs to know about the executable of a process.
@@ -134,11 +161,11 @@ impl Executable {
         let segments = file.segments().iter().filter(|segment| segment.p_type == PT_LOAD);
         let start = segments.clone().map(|it| it.p_vaddr).min().ok_or(Errno::ENOEXEC)?;
         let end = segments.clone().map(|it| it.p_vaddr + it.p_memsz).fold(start, u64::max);
-        let alignment = segments.map(|segment| segment.p_align).fold(PAGE, u64::max);
+        let alignment = segments.map(|segment| segment.p_align).fold(page_size(), u64::max);
         let bias = entry.wrapping_sub(file.ehdr.e_entry);
         let [start, end] = [start, end].map(|address| address.wrapping_add(bias));
         Ok(Executable {
-            addresses: start / PAGE * PAGE..end.next_multiple_of(PAGE),
+            addresses: start / page_size() * page_size()..end.next_multiple_of(page_size()),
             alignment: (file.ehdr.e_type == ET_DYN).then_some(alignment),
             has_sanitizer,
         })
@@ -156,14 +183,15 @@ impl Layout {
     /// arguments and its environment at `strings`.
     fn of(
         tracee: Tracee,
+        space: AddressSpace,
         regions: &[Region],
         stack: &InitialStack,
         strings: Range<u64>,
     ) -> Result<Layout> {
         let Executable { addresses: source, alignment, has_sanitizer } =
             Executable::of(tracee, stack.get(libc::AT_ENTRY))?;
-        let base = usual_mmap_base(tracee)?;
-        let reserved = base - if has_sanitizer { RESERVED_WITH_SANITIZER } else { RESERVED }..base;
+        let base = usual_mmap_base(tracee, space)?;
+        let reserved = base - space.reserved(has_sanitizer)..base;
         let linker =
             span(regions, &|it| !it.name.starts_with('[') && !source.contains(&it.addresses.start));
         let vdso = span(regions, &|it| it.name == "[vdso]" || it.name.starts_with("[vvar"));
@@ -174,28 +202,29 @@ impl Layout {
         let executable = match alignment {
             None => Move { to: source.start, source },
             Some(alignment) if linker.is_some() => {
-                Move { source, to: EXECUTABLE_BASE / alignment * alignment }
+                Move { source, to: space.executable_base() / alignment * alignment }
             }
             // Linux maps a static position-independent executable like a dynamic linker.
             Some(alignment) => {
                 let executable = Move::below(lowest, source, alignment);
-                (lowest, heap) = (executable.to, Some(EXECUTABLE_BASE.next_multiple_of(PAGE)));
+                (lowest, heap) =
+                    (executable.to, Some(space.executable_base().next_multiple_of(page_size())));
                 executable
             }
         };
         let mut libraries = Vec::new();
         for source in linker.into_iter().chain(vdso) {
-            let library = Move::below(lowest, source, PAGE);
+            let library = Move::below(lowest, source, page_size());
             lowest = library.to;
             libraries.push(library);
         }
-        let strings = Move::below(TOP, strings, 1);
+        let strings = Move::below(space.top(), strings, 1);
         // The name of the platform is the last thing below the gap.
         let platform = stack.get(libc::AT_PLATFORM);
         let end_of_table = platform + tracee.read_path(platform)?.len() as u64 + 1;
         let table = Move::below(strings.to, stack.address..end_of_table, 16);
         let heap = heap.unwrap_or(executable.apply(executable.source.end));
-        Ok(Layout { executable, libraries, strings, table, heap, reserved })
+        Ok(Layout { space, executable, libraries, strings, table, heap, reserved })
     }
 
     fn moved(&self, address: u64) -> u64 {
@@ -212,7 +241,9 @@ impl Layout {
         };
         match self.moved(from) {
             to if to == from => Ok(()),
-            to if to.abs_diff(from) < size => remap(remap(from, DETOUR)?, to).map(drop),
+            to if to.abs_diff(from) < size => {
+                remap(remap(from, self.space.detour())?, to).map(drop)
+            }
             to => remap(from, to).map(drop),
         }
     }
@@ -225,10 +256,10 @@ impl Layout {
         let (strings, table) = (read(&self.strings)?, read(&self.table)?);
         let Range { start, end } = old.addresses;
         inject(tracee, libc::SYS_munmap, &[start, end - start])?;
-        let start = self.table.to.min(self.strings.to - STACK_SIZE) / PAGE * PAGE;
+        let start = self.table.to.min(self.strings.to - STACK_SIZE) / page_size() * page_size();
         let execution = if old.access.contains('x') { libc::PROT_EXEC } else { 0 };
         let access = libc::PROT_READ | libc::PROT_WRITE | execution;
-        map(tracee, start..TOP, access, libc::MAP_GROWSDOWN).of_tracer("mmap")?;
+        map(tracee, start..self.space.top(), access, libc::MAP_GROWSDOWN).of_tracer("mmap")?;
         tracee.write(self.strings.to, &strings)?;
         tracee.write(self.table.to, &table)
     }
@@ -240,16 +271,18 @@ fn map(tracee: Tracee, Range { start, end }: Range<u64>, access: i32, flags: i32
 }
 
 fn relocate(tracee: Tracee) -> Result<u64> {
-    let (regions, registers) = (regions(tracee), ptrace::getregs(tracee.0)?);
+    let (regions, registers) = (regions(tracee), Registers::of(tracee)?);
+    let space = AddressSpace { size: registers.sp().next_power_of_two() };
+    let work_page = space.work_page();
     let any_access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
-    map(tracee, WORK_PAGE..WORK_PAGE + PAGE, any_access, 0).of_tracer("mmap")?;
-    ptrace::setregs(tracee.0, user_regs_struct { rip: WORK_PAGE, ..registers })?;
+    map(tracee, work_page..work_page + page_size(), any_access, 0).of_tracer("mmap")?;
+    registers.with_pc(work_page).store(tracee)?;
 
-    let (old, mut table) = (memory_map(tracee), InitialStack::read(tracee, registers.rsp)?);
-    let is_stack = |region: &&Region| region.addresses.contains(&registers.rsp);
+    let (old, mut table) = (memory_map(tracee), InitialStack::read(tracee, registers.sp())?);
+    let is_stack = |region: &&Region| region.addresses.contains(&registers.sp());
     let stack = regions.iter().find(is_stack).ok_or(Errno::EFAULT)?;
     let strings = old.arguments_and_environment[0]..stack.addresses.end;
-    let layout = Layout::of(tracee, &regions, &table, strings)?;
+    let layout = Layout::of(tracee, space, &regions, &table, strings)?;
     for region in regions.iter().filter(|region| !is_stack(region)) {
         layout.move_mapping(tracee, &region.addresses)?;
     }
@@ -257,7 +290,7 @@ fn relocate(tracee: Tracee) -> Result<u64> {
     table.relocate(|address| layout.moved(address));
     table.write(tracee)?;
     map(tracee, layout.reserved.clone(), libc::PROT_NONE, libc::MAP_NORESERVE)
-        .of_tracer("an mmap of 20 TiB of address space, which `ulimit -v` must allow,")?;
+        .of_tracer("an mmap of many TiB of address space, which `ulimit -v` must allow,")?;
 
     let new = PrctlMmMap {
         code_and_data: old.code_and_data.map(|address| layout.executable.apply(address)),
@@ -268,14 +301,13 @@ fn relocate(tracee: Tracee) -> Result<u64> {
         auxv_size: size_of_val(&table.vector[..]) as u32,
         ..old
     };
-    let (argument, size) = (WORK_PAGE + PAGE / 2, size_of::<PrctlMmMap>() as u64);
+    let (argument, size) = (space.argument(), size_of::<PrctlMmMap>() as u64);
     tracee.write_value(argument, &new)?;
     let arguments = [libc::PR_SET_MM as u64, libc::PR_SET_MM_MAP as u64, argument, size, 0];
     inject(tracee, libc::SYS_prctl, &arguments).of_tracer("prctl(PR_SET_MM_MAP)")?;
 
-    let (rip, rsp) = (layout.moved(registers.rip), table.address);
-    ptrace::setregs(tracee.0, user_regs_struct { rip, rsp, ..registers })?;
-    inject(tracee, libc::SYS_munmap, &[WORK_PAGE, PAGE])?;
+    registers.with_pc(layout.moved(registers.pc())).with_sp(table.address).store(tracee)?;
+    inject(tracee, libc::SYS_munmap, &[work_page, page_size()])?;
     Ok(layout.reserved.end - layout.reserved.start)
 }
 

@@ -9,28 +9,28 @@ use nix::sys::ptrace;
 use seccompiler::BpfProgram;
 
 use super::abi::{SockFilter, SockFprog};
+use super::arch::{self, Registers, VDSO};
 use super::descriptor_passing::Channel;
 use super::initial_stack::InitialStack;
 use super::injection::{inject, scratch, with_scratch};
 use super::seccomp::{self, Trapped};
 use super::shared::Shared;
-use super::sys::{CLOCK_OFFSET, PAGE, SHIM_OFFSET, VDSO};
+use super::sys::PAGE;
 use super::tracee::Tracee;
 use super::tracer_error::{TracerError, TracerResult};
-use super::{layout, processor};
+use super::vdso_layout::{CLOCK_OFFSET, CODE_SIZE, SHARED_SIZE, SHIM_OFFSET};
+use super::{layout, patches};
 use crate::Rules;
 
 /// A free address from which jumps reach an executable that is not position-independent.
 const LOW_ADDRESS: u64 = 0x10_0000;
 /// The message of a seccomp stop that only the filter of [`install_marked_traps`] has caused.
 pub(super) const MARK: u32 = 1;
-const MOVE_TO_RAX: [u8; 2] = [0x48, 0xb8];
-const JUMP_TO_RAX: [u8; 2] = [0xff, 0xe0];
 
 /// Checks that the tracer can reach a process that has just called `exec`, and gives it fixed
 /// addresses. Returns the bytes of address space that this has reserved.
 pub(super) fn take_over(tracee: Tracee) -> nix::Result<u64> {
-    let stack = ptrace::getregs(tracee.0)?.rsp;
+    let stack = Registers::of(tracee)?.sp();
     // Linux hides the memory of a process whose user may not read its executable.
     if ptrace::read(tracee.0, stack as ptrace::AddressType) == Err(Errno::EIO) {
         let remedy = "Make the executable readable for its user, or give seedbed `CAP_SYS_PTRACE`";
@@ -51,8 +51,8 @@ fn install_filter(tracee: Tracee, filter: &BpfProgram, header: u64) -> nix::Resu
     inject(tracee, libc::SYS_seccomp, &arguments).map(drop).of_tracer("seccomp")
 }
 
-/// Makes the process of `tracee` and its descendants stop at `rdtsc`, and at the `trapped` and the
-/// `guarded` system calls. The guarded ones may differ between hosts.
+/// Makes the process of `tracee` and its descendants stop at reads of the processor's counter, and
+/// at the `trapped` and the `guarded` system calls. The guarded ones may differ between hosts.
 ///
 /// Before `exec` this would be too early: a process could not report that its program is missing.
 pub(super) fn install_traps(
@@ -60,8 +60,11 @@ pub(super) fn install_traps(
     [trapped, guarded]: [Trapped; 2],
     rules: Rules,
 ) -> io::Result<()> {
-    inject(tracee, libc::SYS_prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64])
-        .of_tracer("prctl(PR_SET_TSC)")?;
+    let counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
+    match inject(tracee, libc::SYS_prctl, &counter) {
+        Err(Errno::EINVAL) if !arch::ALWAYS_TRAPS_COUNTER => {}
+        result => result.map(drop).of_tracer("prctl(PR_SET_TSC)")?,
+    }
     let guards = seccomp::short_filter(guarded)?;
     with_scratch(tracee, |page| install_filter(tracee, &guards, page))?;
     // This filter is left on the stack, so runs under older rules depend on its bytes.
@@ -85,7 +88,8 @@ pub(super) fn install_marked_traps(tracee: Tracee, trapped: Trapped) -> io::Resu
 fn open_shared(tracee: Tracee, shared: &Shared) -> nix::Result<u64> {
     let (path, path_address) = (shared.path() + "\0", scratch(tracee, PAGE)?);
     tracee.write(path_address, path.as_bytes())?;
-    let opened = inject(tracee, libc::SYS_open, &[path_address, libc::O_RDWR as u64]);
+    let arguments = [libc::AT_FDCWD as u64, path_address, libc::O_RDWR as u64];
+    let opened = inject(tracee, libc::SYS_openat, &arguments);
     // The path has a real id, which must not show up in uninitialised variables.
     tracee.write(path_address, &[0; 64])?;
     // A process that has changed its user or its root can't open the tracer's files.
@@ -96,8 +100,7 @@ fn open_shared(tracee: Tracee, shared: &Shared) -> nix::Result<u64> {
 /// the virtual one at the address `vdso`. A program can still find the former, by `PR_GET_AUXV` or
 /// in `/proc/self`.
 fn redirect_vdso(tracee: Tracee, real: u64, vdso: u64) -> nix::Result<()> {
-    let target = (vdso + CLOCK_OFFSET as u64).to_le_bytes();
-    let jump = [&MOVE_TO_RAX[..], &target, &JUMP_TO_RAX].concat();
+    let jump = arch::far_jump(vdso + CLOCK_OFFSET as u64);
     let mut image = VDSO[..SHIM_OFFSET].to_vec();
     image[CLOCK_OFFSET..][..jump.len()].copy_from_slice(&jump);
     let memory = std::fs::File::options().write(true).open(tracee.proc_path("mem"));
@@ -122,29 +125,35 @@ pub(super) fn prepare_image(
     let file = open_shared(tracee, shared)?;
     let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
     // The size decides the addresses of later mappings, on which runs depend.
-    let size = if rules == Rules::V1 { 2 * PAGE } else { Shared::SIZE } as u64;
+    let size = if rules == Rules::V1 { 2 * CODE_SIZE } else { SHARED_SIZE } as u64;
     let map = |address: u64, flags: i32| {
         let flags = (libc::MAP_SHARED | flags) as u64;
         inject(tracee, libc::SYS_mmap, &[address, size, access, flags, file, 0])
     };
     let vdso = map(0, 0)?;
     let mut shims = Vec::new();
-    if rules != Rules::V1 {
+    if rules != Rules::V1 && arch::HAS_SHIM {
         shims.push(vdso);
         shims.extend(map(LOW_ADDRESS, libc::MAP_FIXED_NOREPLACE));
     }
     inject(tracee, libc::SYS_close, &[file])?;
+    for setting in arch::SETTINGS_OF_IMAGE {
+        let _ = inject(tracee, libc::SYS_prctl, setting);
+    }
 
-    let mut stack = InitialStack::read(tracee, ptrace::getregs(tracee.0)?.rsp)?;
+    let mut stack = InitialStack::read(tracee, Registers::of(tracee)?.sp())?;
     if let real @ 1.. = stack.get(libc::AT_SYSINFO_EHDR) {
         redirect_vdso(tracee, real, vdso)?;
     }
     stack.set(libc::AT_SYSINFO_EHDR, vdso);
+    for [key, value] in &mut stack.vector {
+        *value = arch::shown_auxiliary_value(*key, *value);
+    }
     stack.write(tracee)?;
     tracee.write(stack.get(libc::AT_RANDOM), random)?;
     if rules >= Rules::V4 {
         let entry = stack.get(libc::AT_ENTRY);
-        for patch in processor::patches(&tracee.proc_path("exe")).iter() {
+        for patch in patches::of(&tracee.proc_path("exe")).iter() {
             tracee.write_code(entry.wrapping_add(patch.from_entry), &patch.trap)?;
         }
     }

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
+use super::arch::ACCESS_OF_CONSTANTS;
 use super::tracee::{ProcFile, Tracee};
 use super::tracer_error::TracerError;
 
@@ -85,7 +86,9 @@ impl Mappings {
         let contains = |mapping: &Mapping| mapping.addresses.contains(&address);
         if !self.code.iter().any(contains) {
             let all = regions(tracee);
-            let is_constant = |it: &&Region| it.access == "r--p" && it.name.starts_with('/');
+            let is_constant = |it: &&Region| {
+                ACCESS_OF_CONSTANTS.contains(&&*it.access) && it.name.starts_with('/')
+            };
             self.constants =
                 all.iter().filter(is_constant).map(|it| it.addresses.clone()).collect();
             self.code = all.into_iter().filter_map(Mapping::of).collect();

@@ -7,7 +7,9 @@
 
 mod abi;
 mod affinity;
+mod arch;
 mod breakpoints;
+mod call_stops;
 mod callers;
 mod clock;
 mod core_file;
@@ -19,12 +21,11 @@ mod file_cache;
 mod initial_stack;
 mod injection;
 mod inputs;
-mod instruction;
 mod kernel;
 mod layout;
 mod loader;
 mod mappings;
-mod processor;
+mod patches;
 mod seccomp;
 mod shared;
 mod shim;
@@ -36,6 +37,7 @@ mod symbols;
 mod sys;
 mod tracee;
 mod tracer_error;
+mod vdso_layout;
 mod watchdog;
 mod zygotes;
 

@@ -8,8 +8,11 @@ use nix::libc::{BPF_ABS, BPF_JA, BPF_JEQ, BPF_JGE, BPF_JGT, BPF_JMP, BPF_LD, BPF
 use nix::libc::{SECCOMP_RET_TRACE, seccomp_data};
 use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, SeccompRule, TargetArch, sock_filter};
 
-/// The number by which seccomp names the architecture x86-64.
-pub(super) const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+use super::arch::ELF_MACHINE;
+
+/// The number by which seccomp names the processor: that of ELF, and two flags for 64 bits and
+/// for little-endian.
+pub(super) const AUDIT_ARCH: u32 = 0xc000_0000 | ELF_MACHINE as u32;
 
 /// The system calls that stop a thread, by their numbers. If a call has seccomp rules, one of them
 /// must match its arguments.
@@ -29,7 +32,7 @@ fn ranges(numbers: impl Iterator<Item = u32>) -> Vec<RangeInclusive<u32>> {
     ranges
 }
 
-/// The instructions that trap the calls of x86-64 with these `numbers`. Any other call reaches the
+/// The instructions that trap the 64-bit calls with these `numbers`. Any other call reaches the
 /// instructions that follow.
 fn trap_numbers(numbers: impl Iterator<Item = u32>) -> BpfProgram {
     let load = |offset: usize| instruction(BPF_LD | BPF_ABS, offset as u32, [0, 0]);
@@ -43,7 +46,7 @@ fn trap_numbers(numbers: impl Iterator<Item = u32>) -> BpfProgram {
     }
     let guard = [
         load(std::mem::offset_of!(seccomp_data, arch)),
-        instruction(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, [1, 0]),
+        instruction(BPF_JMP | BPF_JEQ, AUDIT_ARCH, [1, 0]),
         instruction(BPF_JMP | BPF_JA, tests.len() as u32, [0, 0]),
     ];
     guard.into_iter().chain(tests).collect()
@@ -51,7 +54,9 @@ fn trap_numbers(numbers: impl Iterator<Item = u32>) -> BpfProgram {
 
 /// The filter that stops a thread at the `trapped` calls, and tests each number by itself.
 pub(super) fn plain_filter(trapped: Trapped) -> io::Result<BpfProgram> {
-    SeccompFilter::new(trapped, SeccompAction::Allow, SeccompAction::Trace(0), TargetArch::x86_64)
+    let (pass, stop) = (SeccompAction::Allow, SeccompAction::Trace(0));
+    TargetArch::try_from(std::env::consts::ARCH)
+        .and_then(|own| SeccompFilter::new(trapped, pass, stop, own))
         .and_then(BpfProgram::try_from)
         .map_err(io::Error::other)
 }

@@ -11,8 +11,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::gettid;
 
-use super::sys::{PAGE, SharedWords, VDSO, WORDS, Word};
+use super::arch::VDSO;
+use super::sys::SharedWords;
 use super::tracer_error::TracerResult;
+use super::vdso_layout::{CODE_SIZE, SHARED_SIZE, Word};
 
 /// The memory that a tracer shares with its program: the page of code from `vdso.s`, and then the
 /// words of `Word`.
@@ -22,14 +24,12 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    pub const SIZE: usize = PAGE + WORDS * size_of::<i64>();
-
     pub fn new() -> io::Result<Self> {
         let mut file =
             File::from(memfd_create("vdso", MFdFlags::MFD_CLOEXEC).of_tracer("memfd_create")?);
         file.write_all(&VDSO)?;
-        file.set_len(Self::SIZE as u64)?;
-        Ok(Self { words: SharedWords::map(&file, PAGE)?, file })
+        file.set_len(SHARED_SIZE as u64)?;
+        Ok(Self { words: SharedWords::map(&file)?, file })
     }
 
     /// The path at which another thread or process can open the shared memory.
@@ -60,7 +60,7 @@ impl Shared {
 
     /// A copy of the code and the words.
     pub fn contents(&self) -> io::Result<Vec<u8>> {
-        let mut bytes = vec![0; Self::SIZE];
+        let mut bytes = vec![0; SHARED_SIZE];
         self.file.read_exact_at(&mut bytes, 0).map(|()| bytes)
     }
 
@@ -72,6 +72,6 @@ impl Shared {
 /// Reads `word` from `file`, which is opened at [`Shared::path`].
 pub(super) fn read_word(file: &File, word: Word) -> Option<i64> {
     let mut bytes = [0; size_of::<i64>()];
-    file.read_exact_at(&mut bytes, (PAGE + word.offset()) as u64).ok()?;
+    file.read_exact_at(&mut bytes, (CODE_SIZE + word.offset()) as u64).ok()?;
     Some(i64::from_le_bytes(bytes))
 }

@@ -1,29 +1,23 @@
 //! Serves the commonest system calls inside the process, without a stop of ptrace.
 //!
-//! The instructions before a `syscall` that is executed often are replaced by a jump to a stub. The
+//! The instructions before a system call that is made often are replaced by a jump to a stub. The
 //! stub executes them, and goes on to the shim in `vdso.s`. The shim logs a write to a standard
 //! stream or the waking of a futex, and lets a short sleep pass. For every other call, and whenever
-//! its [`FastPathBudget`] is used up, it jumps back to the `syscall`. The tracer reads the log
+//! its [`FastPathBudget`] is used up, it jumps back to the system call. The tracer reads the log
 //! afterwards.
 
 use std::rc::Rc;
 
+use super::arch::{SYSTEM_CALL, near_jump, stub_for};
 use super::shared::Shared;
-use super::sys::{LOG_WORDS, PAGE, SHIM_OFFSET, WAITERS_MAX, Word};
 use super::tracee::Tracee;
+use super::vdso_layout::{CODE_SIZE, LOG_WORDS, SHIM_OFFSET, WAITERS_MAX, Word};
 use crate::output::Stream;
 use crate::time::Time;
 
 /// Where the stubs begin in the page of code. They take its second half.
-const STUBS_OFFSET: usize = PAGE / 2;
+const STUBS_OFFSET: usize = CODE_SIZE / 2;
 const STUB_SIZE: usize = 32;
-const JUMP: u8 = 0xe9;
-const JUMP_SIZE: usize = 5;
-const MOVE_TO_EAX: u8 = 0xb8;
-const MOVE_TO_R11: [u8; 2] = [0x49, 0xbb];
-const SYSCALL: [u8; 2] = [0x0f, 0x05];
-/// `mov rsi, rcx; mov rdi, rbx`, with which Go's `Syscall6` passes its arguments on.
-const GO_PROLOGUE: [u8; 6] = [0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
 
 /// The fast-path budget: what the shim may do until the running thread's next trapped call.
 pub(super) struct FastPathBudget {
@@ -68,17 +62,12 @@ pub(super) struct Shim {
     sleeps_allowed: u32,
 }
 
-fn jump(from: u64, to: u64) -> Option<Vec<u8>> {
-    let distance = i32::try_from(to.wrapping_sub(from + JUMP_SIZE as u64).cast_signed()).ok()?;
-    Some([&[JUMP][..], &distance.to_le_bytes()].concat())
-}
-
 impl Shim {
     pub fn new(shared: Rc<Shared>) -> Self {
         Self { shared, stubs: Vec::new(), calls_allowed: 0, sleeps_allowed: 0 }
     }
 
-    /// Redirects the system call `number`, whose `syscall` instruction ends at `next`, to the shim.
+    /// Redirects the system call `number`, whose instruction ends at `next`, to the shim.
     /// Returns `None` unless the call's code has a known form, and a jump from it reaches one of
     /// the process's `mappings` of the shared memory.
     pub fn patch(
@@ -88,24 +77,14 @@ impl Shim {
         number: i64,
         next: u64,
     ) -> Option<()> {
-        let call = next.checked_sub(SYSCALL.len() as u64)?;
-        let code = tracee.read(call.checked_sub(8)?, 8 + SYSCALL.len()).ok()?;
-        let before = code.strip_suffix(&SYSCALL)?;
-        let move_number = [&[MOVE_TO_EAX][..], &(number as u32).to_le_bytes()].concat();
-        let prologue =
-            [&move_number[..], &GO_PROLOGUE].into_iter().find(|it| before.ends_with(it))?;
-        // After a REX prefix, the bytes are those of another instruction.
-        if before[before.len() - prologue.len() - 1] & 0xf0 == 0x40 {
-            return None;
-        }
-        let start = call - prologue.len() as u64;
-
-        let stub = [prologue, &MOVE_TO_R11, &call.to_le_bytes()].concat();
+        let call = next.checked_sub(SYSTEM_CALL.len() as u64)?;
+        let code = tracee.read(call.checked_sub(8)?, 8 + SYSTEM_CALL.len()).ok()?;
+        let (start, stub) = stub_for(number, call, &code)?;
         let index = self.stubs.iter().position(|known| *known == stub).unwrap_or(self.stubs.len());
-        let offset = Some(STUBS_OFFSET + index * STUB_SIZE).filter(|offset| *offset < PAGE)?;
-        let to_stub = mappings.iter().find_map(|base| jump(start, base + offset as u64))?;
+        let offset = Some(STUBS_OFFSET + index * STUB_SIZE).filter(|offset| *offset < CODE_SIZE)?;
+        let to_stub = mappings.iter().find_map(|base| near_jump(start, base + offset as u64))?;
         if index == self.stubs.len() {
-            let to_shim = jump((offset + stub.len()) as u64, SHIM_OFFSET as u64)?;
+            let to_shim = near_jump((offset + stub.len()) as u64, SHIM_OFFSET as u64)?;
             self.shared.write_code(offset, &[&stub[..], &to_shim].concat()).ok()?;
             self.stubs.push(stub);
         }

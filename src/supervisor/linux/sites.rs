@@ -7,9 +7,7 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
-use iced_x86::{Decoder, DecoderOptions, Mnemonic, OpKind, Register};
-
-use super::instruction::{Flow, Instruction};
+use super::arch::{Decoded, Flow, instructions, opcode};
 use super::mappings::{FilePosition, Region, regions};
 use super::symbols::Symbols;
 use super::tracee::Tracee;
@@ -42,60 +40,28 @@ fn at_same_offset(site: &Site, region: &Region) -> Option<Location> {
 /// is at the address `start`.
 fn points_in(start: u64, code: &[u8], size: u64, kind: SiteKind) -> Vec<Location> {
     let (mut points, mut previous) = (Vec::new(), None);
-    for decoded in Decoder::new(64, code, DecoderOptions::NONE) {
-        let (address, rest) = (start + decoded.ip(), &code[decoded.ip() as usize..]);
-        let Some(bytes) = rest.first_chunk().filter(|_| decoded.ip() < size) else { break };
-        let instruction = Instruction::decode(address, rest);
-        let own = kind_of(&instruction, &decoded);
-        let as_follower = kind_after(std::mem::replace(&mut previous, own), &instruction);
-        if own.or(as_follower) == Some(kind) || kind == SiteKind::Load && is_load(&decoded) {
+    for decoded @ Decoded { address, .. } in instructions(start, code) {
+        let rest = &code[(address - start) as usize..];
+        let Some(bytes) = rest.first_chunk().filter(|_| address - start < size) else { break };
+        let as_follower = kind_after(std::mem::replace(&mut previous, decoded.kind), &decoded);
+        if decoded.kind.or(as_follower) == Some(kind) || kind == SiteKind::Load && decoded.is_load {
             points.push(Location { address, code: u64::from_le_bytes(*bytes) });
         }
     }
     points
 }
 
-/// The kind of preemption point that `instruction` is by itself, unless it is only a load.
-pub(super) fn kind_of(
-    instruction: &Instruction,
-    whole: &iced_x86::Instruction,
-) -> Option<SiteKind> {
-    match instruction.flow() {
-        Flow::SystemCall { .. } => Some(SiteKind::SystemCall),
-        Flow::Unsteppable { .. } => None,
-        _ if instruction.is_atomic() => Some(SiteKind::Atomic),
-        _ => (instruction.is_store() && whole.memory_base() != Register::RSP)
-            .then_some(SiteKind::Store),
-    }
-}
-
 /// The kind of preemption point that `instruction` is because it follows one of the kind
 /// `previous`.
-pub(super) fn kind_after(
-    previous: Option<SiteKind>,
-    instruction: &Instruction,
-) -> Option<SiteKind> {
-    match (previous?, instruction.flow()) {
+pub(super) fn kind_after(previous: Option<SiteKind>, instruction: &Decoded) -> Option<SiteKind> {
+    match (previous?, instruction.flow) {
         (_, Flow::SystemCall { .. } | Flow::Unsteppable { .. }) => None,
-        _ if instruction.is_atomic() => None,
+        _ if instruction.kind == Some(SiteKind::Atomic) => None,
         (SiteKind::Store, _) => Some(SiteKind::AfterStore),
         (SiteKind::Atomic, _) => Some(SiteKind::AfterAtomic),
         (SiteKind::SystemCall, _) => Some(SiteKind::AfterSystemCall),
         _ => None,
     }
-}
-
-/// Whether `whole` may be what a compiler makes of an atomic load.
-pub(super) fn is_load(whole: &iced_x86::Instruction) -> bool {
-    use Mnemonic::{Add, And, Cmp, Mov, Movsx, Movsxd, Movzx, Or, Sub, Test, Xor};
-    let reads = match whole.mnemonic() {
-        Cmp | Test if whole.op0_kind() == OpKind::Memory => true,
-        Add | And | Cmp | Mov | Movsx | Movsxd | Movzx | Or | Sub | Xor => {
-            whole.op1_kind() == OpKind::Memory
-        }
-        _ => false,
-    };
-    reads && whole.memory_base() != Register::RSP && whole.segment_prefix() == Register::None
 }
 
 /// The site of the instruction at `location`, which is at `position` in the file with `symbols`.
@@ -121,10 +87,6 @@ fn in_same_function(site: &Site, region: &Region) -> Vec<Location> {
             points.extend(points_in(start, &code, size, site.kind));
         }
     }
-    let opcode = |code: u64| {
-        // An instruction may have more than eight bytes.
-        Decoder::new(64, &u128::from(code).to_le_bytes(), DecoderOptions::NONE).decode().mnemonic()
-    };
     let likeness = |it: &Location| (it.code == site.code, opcode(it.code) == opcode(site.code));
     let best = points.iter().map(likeness).max();
     points.retain(|point| Some(likeness(point)) == best);

@@ -11,30 +11,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nix::Result;
-use nix::libc::user_regs_struct;
-use nix::sys::ptrace::{self, regset::NT_PRFPREG};
 
+use super::arch::{Flow, OPERAND_MAX, Registers, State, floating_point_state};
 use super::breakpoints::Breakpoints;
-use super::instruction::Flow;
 use super::tracee::Tracee;
 use crate::Rules;
 
 /// The size in bytes of the aligned blocks in which memory is compared.
 const BLOCK: u64 = 64;
-/// The most bytes from the decoded address of a memory operand to its end.
-const OPERAND_MAX: u64 = 36;
-/// The mask of the bits of `eflags` that instructions set, without those for debugging.
-const STATUS_FLAGS: u64 = 0xcd5;
-
-/// The instruction pointer, the flags and the general registers.
-type State = [u64; 18];
-
-fn state(registers: &user_regs_struct) -> State {
-    let user_regs_struct { rip, rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, .. } = *registers;
-    let user_regs_struct { r8, r9, r10, r11, r12, r13, r14, r15, eflags, .. } = *registers;
-    let flags = eflags & STATUS_FLAGS;
-    [rip, flags, rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
-}
 
 /// For each breakpoint, the registers with which a thread has last passed it, and how often in a
 /// row. A thread that spins through a breakpoint stops too often for the watchdog to notice it.
@@ -43,10 +27,13 @@ pub(super) struct Repetitions(BTreeMap<u64, (State, u32)>);
 
 impl Repetitions {
     /// Counts a pass with `registers`, and returns whether a probe is worth its cost now.
-    pub fn are_suspicious(&mut self, registers: &user_regs_struct) -> bool {
-        let (last, count) = self.0.entry(registers.rip).or_default();
-        let is_same = std::mem::replace(last, state(registers)) == *last;
-        *count = if is_same { *count + 1 } else { 0 };
+    pub fn are_suspicious(&mut self, registers: &Registers) -> bool {
+        let state = registers.state();
+        let count = match self.0.get(&registers.pc()) {
+            Some((last, count)) if *last == state => count + 1,
+            _ => 0,
+        };
+        self.0.insert(registers.pc(), (state, count));
         matches!(count, 16 | 256)
     }
 }
@@ -125,19 +112,19 @@ fn go_round(
 ) -> Result<std::result::Result<Round, Probe>> {
     let mut round = Round::default();
     loop {
-        let registers = ptrace::getregs(tracee.0)?;
-        if round.states.first() == Some(&state(&registers)) {
+        let registers = Registers::of(tracee)?;
+        if round.states.first() == Some(&registers.state()) {
             return Ok(Ok(round));
         }
-        let instruction = breakpoints.instruction(tracee, registers.rip).filter(|instruction| {
+        let instruction = breakpoints.instruction(tracee, registers.pc()).filter(|instruction| {
             !matches!(instruction.flow(), Flow::SystemCall { .. } | Flow::Unsteppable { .. })
                 && !instruction.has_hidden_operand()
-                && (reach.passed.is_some_and(|it| it.0.contains_key(&registers.rip))
-                    || !breakpoints.contains(registers.rip))
+                && (reach.passed.is_some_and(|it| it.0.contains_key(&registers.pc()))
+                    || !breakpoints.contains(registers.pc()))
                 && round.states.len() < reach.steps
         });
         let Some(instruction) = instruction else { return Ok(Err(Probe::Computes)) };
-        round.states.push(state(&registers));
+        round.states.push(registers.state());
         let operand = instruction.operand_address(&registers);
         if let Some(address) = operand.filter(|_| instruction.is_atomic()) {
             round.atomics.entry(address).or_default().push(round.states.len() - 1);
@@ -147,11 +134,11 @@ fn go_round(
         }
         round.has_operand =
             round.has_operand || operand.is_some_and(|it| tracee.read(it, 1).is_ok());
-        for address in operand.into_iter().chain([registers.rsp]) {
+        for address in operand.into_iter().chain([registers.sp()]) {
             let ends = [address, address.wrapping_add(OPERAND_MAX)];
             round.blocks.extend(ends.map(|end| end / BLOCK * BLOCK));
         }
-        if let Some(status) = breakpoints.step(tracee, registers.rip)? {
+        if let Some(status) = breakpoints.step(tracee, registers.pc())? {
             return Ok(Err(Probe::Stopped(status)));
         }
     }
@@ -164,7 +151,7 @@ pub(super) fn probe(
     reach: Reach<'_>,
     rules: Rules,
 ) -> Result<Probe> {
-    let floats = || ptrace::getregset::<NT_PRFPREG>(tracee.0).map(|it| (it.st_space, it.xmm_space));
+    let floats = || floating_point_state(tracee);
     let first = match go_round(tracee, breakpoints, reach, &[])? {
         Ok(round) if round.has_operand => round,
         // No other thread could end this loop.

@@ -1,11 +1,10 @@
-//! The system calls that have no safe wrapper, and the layout of the memory that `vdso.s` uses.
+//! The system calls that have no safe wrapper.
 //!
 //! The wrappers of `nix` don't know real-time signals.
 #![allow(unsafe_code)]
 
 use std::fs::File;
 use std::io;
-use std::ops::Range;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
@@ -25,106 +24,15 @@ use nix::{Result, libc};
 use super::abi::Siginfo;
 use super::credentials;
 use super::tracer_error::{TracerError, TracerResult};
+use super::vdso_layout::{CODE_SIZE, SHARED_SIZE, WORDS};
 use crate::namespace::IpcKind;
-use crate::time::{MICROSECOND, Time};
 
+/// The size of the smallest page that any host has. Memory within one is mapped, or not, as a whole.
 pub(super) const PAGE: usize = 4096;
-/// The virtual time that a system call takes. The nth reading of a clock since then takes n ticks,
-/// up to [`Word::TickMax`].
-pub(super) const TICK: Time = MICROSECOND;
 
-/// The number of clock readings after which the vDSO makes a system call, so that a polling thread
-/// stops.
-pub(super) const READS_MAX: i64 = 100;
-/// The longest wait that can end within a step. Go runs a handler only after a few such waits.
-pub(super) const BRIEF_WAIT: Time = MICROSECOND.times(100);
-/// Where `clock_gettime` begins in the page of code.
-pub(super) const CLOCK_OFFSET: usize = 832;
-/// Where the hash table of the vDSO's symbols is in the page of code.
-pub(super) const HASH_OFFSET: usize = 992;
-/// Where the shim begins in the page of code.
-pub(super) const SHIM_OFFSET: usize = 1024;
-/// Where the loop for injected system calls begins in the page of code.
-pub(super) const INJECTION_OFFSET: usize = 1760;
-/// Where the arguments of injected system calls are in the page of code.
-pub(super) const INJECTION_BUFFER: Range<u64> = 1792..2048;
-pub(super) const WAITERS_MAX: usize = 48;
-pub(super) const WORDS: usize = 4 * PAGE / size_of::<i64>();
-pub(super) const LOG_WORDS: usize = WORDS - Word::Log as usize;
-
-/// The indices of the 64-bit words that follow the page of code in the shared memory. Times are
-/// nanoseconds.
-#[derive(Clone, Copy)]
-pub(super) enum Word {
-    /// The time since the run began.
-    Now,
-    /// What the wall clock shows at time 0.
-    WallZero,
-    /// The number of clock readings that remain before the vDSO makes a system call.
-    ReadsLeft,
-    /// The most virtual time that one clock reading takes.
-    TickMax,
-    /// The part of `Now` that has passed while the program waited.
-    Idle,
-    /// The number of system calls that the shim may still serve.
-    CallsLeft,
-    /// The bit set of the descriptors whose writes the shim serves.
-    Streams,
-    /// The number of sleeps that the shim may still serve.
-    SleepsLeft,
-    /// The time before which a sleep must end, for the shim to serve it.
-    Horizon,
-    /// The length of `Waiters`, or -1 if the waiters don't fit.
-    WaiterCount,
-    /// The number of bytes in `Log`.
-    LogEnd,
-    /// Two words in which the shim saves registers, since it must not use the thread's stack.
-    Saved,
-    /// What the monotonic clocks show at time 0, which is negative if the machine boots later.
-    MonotonicZero = 13,
-    /// The array of the addresses of the futexes for which threads wait.
-    Waiters = 16,
-    /// The shim's log of the writes and the futex wake-ups that it has served.
-    Log = 16 + WAITERS_MAX as isize,
-}
-
-impl Word {
-    pub const fn offset(self) -> usize {
-        self as usize * size_of::<i64>()
-    }
-}
-
-std::arch::global_asm!(
-    include_str!("vdso.s"),
-    TICK = const TICK.nanos(),
-    READS_MAX = const READS_MAX,
-    BRIEF_WAIT = const BRIEF_WAIT.nanos(),
-    CLOCK_OFFSET = const CLOCK_OFFSET,
-    INJECTION_OFFSET = const INJECTION_OFFSET,
-    HASH_OFFSET = const HASH_OFFSET,
-    SHIM_OFFSET = const SHIM_OFFSET,
-    LOG_SIZE = const LOG_WORDS * size_of::<i64>(),
-    NOW = const Word::Now.offset(),
-    WALL_ZERO = const Word::WallZero.offset(),
-    MONOTONIC_ZERO = const Word::MonotonicZero.offset(),
-    READS_LEFT = const Word::ReadsLeft.offset(),
-    TICK_MAX = const Word::TickMax.offset(),
-    IDLE = const Word::Idle.offset(),
-    CALLS_LEFT = const Word::CallsLeft.offset(),
-    STREAMS = const Word::Streams.offset(),
-    SLEEPS_LEFT = const Word::SleepsLeft.offset(),
-    HORIZON = const Word::Horizon.offset(),
-    WAITER_COUNT = const Word::WaiterCount.offset(),
-    LOG_END = const Word::LogEnd.offset(),
-    SAVED = const Word::Saved.offset(),
-    WAITERS = const Word::Waiters.offset(),
-    LOG = const Word::Log.offset(),
-);
-
-// SAFETY: `vdso.s` defines this symbol as one page of read-only data.
-unsafe extern "C" {
-    #[link_name = "seedbed_supervisor_vdso"]
-    pub(super) safe static VDSO: [u8; PAGE];
+/// The size of a page on this host.
+pub(super) fn page_size() -> u64 {
+    rustix::param::page_size() as u64
 }
 
 /// A call by which a new process gets into a state that is the same for every host.
@@ -279,27 +187,29 @@ pub(super) fn swap_signal_mask(thread: Pid, mask: u64) -> Result<u64> {
     Ok(old)
 }
 
-/// Makes the `request` to get or set the `xsave` area of a stopped tracee, and returns its size.
-fn transfer_xsave_area(request: ptrace::Request, thread: Pid, area: &mut [u8]) -> Result<usize> {
-    const NT_X86_XSTATE: usize = 0x202;
-    let mut buffer = libc::iovec { iov_base: area.as_mut_ptr().cast(), iov_len: area.len() };
+/// Makes the `request` to get or set a register set of a stopped tracee, and returns its size.
+fn transfer_register_set(
+    request: ptrace::Request,
+    thread: Pid,
+    kind: i32,
+    bytes: &mut [u8],
+) -> Result<usize> {
+    let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
     // SAFETY: `buffer` describes memory that is valid for reading and writing.
     Errno::result(unsafe {
-        libc::ptrace(request as _, thread.as_raw(), NT_X86_XSTATE, &raw mut buffer)
+        libc::ptrace(request as _, thread.as_raw(), kind as usize, &raw mut buffer)
     })?;
     Ok(buffer.iov_len)
 }
 
-/// The floating-point and vector registers of a stopped tracee.
-pub(super) fn vector_registers(thread: Pid) -> Result<Vec<u8>> {
-    let mut area = vec![0; 4 * PAGE];
-    let size = transfer_xsave_area(ptrace::Request::PTRACE_GETREGSET, thread, &mut area)?;
-    area.truncate(size);
-    Ok(area)
+/// Reads the register set of this `kind` from a stopped tracee, and returns its size.
+pub(super) fn read_register_set(thread: Pid, kind: i32, buffer: &mut [u8]) -> Result<usize> {
+    transfer_register_set(ptrace::Request::PTRACE_GETREGSET, thread, kind, buffer)
 }
 
-pub(super) fn set_vector_registers(thread: Pid, area: &[u8]) -> Result<()> {
-    transfer_xsave_area(ptrace::Request::PTRACE_SETREGSET, thread, &mut area.to_vec()).map(drop)
+pub(super) fn write_register_set(thread: Pid, kind: i32, bytes: &[u8]) -> Result<()> {
+    let request = ptrace::Request::PTRACE_SETREGSET;
+    transfer_register_set(request, thread, kind, &mut bytes.to_vec()).map(drop)
 }
 
 /// Removes an object of System V's IPC. A segment goes as soon as no process has it attached.
@@ -370,30 +280,29 @@ pub(super) fn set_signal_info(thread: Pid, info: Siginfo) -> Result<()> {
     ptrace::setsiginfo(thread, &unsafe { std::mem::transmute::<Siginfo, libc::siginfo_t>(info) })
 }
 
-/// The tracer's mapping of the words of the shared memory, which the program's processes map too.
+/// The tracer's mapping of the shared memory, which the program's processes map too.
 pub(super) struct SharedWords(*mut libc::c_void);
 
 impl SharedWords {
-    pub fn map(file: &File, offset: usize) -> Result<Self> {
+    pub fn map(file: &File) -> Result<Self> {
         let (anywhere, access) = (std::ptr::null_mut(), libc::PROT_READ | libc::PROT_WRITE);
-        let size = size_of::<[i64; WORDS]>();
         // SAFETY: a mapping at an address that the kernel chooses overlaps nothing.
         Errno::result(unsafe {
-            libc::mmap(anywhere, size, access, libc::MAP_SHARED, file.as_raw_fd(), offset as i64)
+            libc::mmap(anywhere, SHARED_SIZE, access, libc::MAP_SHARED, file.as_raw_fd(), 0)
         })
         .map(Self)
     }
 
     pub fn get(&self) -> &[AtomicI64; WORDS] {
         // SAFETY: the words are aligned and mapped while `self` lives. Atomics may always change.
-        unsafe { &*self.0.cast() }
+        unsafe { &*self.0.byte_add(CODE_SIZE).cast() }
     }
 }
 
 impl Drop for SharedWords {
     fn drop(&mut self) {
         // SAFETY: this is the mapping of `map`, and no reference to it outlives `self`.
-        unsafe { libc::munmap(self.0, size_of::<[i64; WORDS]>()) };
+        unsafe { libc::munmap(self.0, SHARED_SIZE) };
     }
 }
 

@@ -1,4 +1,4 @@
-//! The registers and the memory of a stopped thread.
+//! The memory and the files of a stopped thread.
 
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
-use nix::libc::{self, user_regs_struct};
+use nix::libc;
 use nix::sys::ptrace;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::{Result, unistd::Pid};
@@ -17,7 +17,6 @@ use super::tracer_error::TracerResult;
 use super::{credentials, sys};
 use crate::time::Time;
 
-const SYSCALL_SIZE: u64 = 2;
 /// The most buffers that Linux takes in one call.
 const IOVECS_MAX: u64 = 1024;
 
@@ -183,63 +182,35 @@ impl Tracee {
     }
 
     /// Waits for the thread's next stop, and returns the wait status.
-    fn next_stop(self) -> Result<i32> {
+    pub fn next_stop(self) -> Result<i32> {
         // The thread does not end meanwhile, unless the program is killed from outside.
         sys::wait_for(self.0).ok().filter(|status| libc::WIFSTOPPED(*status)).ok_or(Errno::ESRCH)
     }
 
-    /// Runs the thread to its next entry into a system call or exit from one, and returns `rax`.
-    pub fn run_to_call_boundary(self) -> Result<i64> {
-        loop {
-            ptrace::syscall(self.0, None)?;
-            if libc::WSTOPSIG(self.next_stop()?) == libc::SIGTRAP | 0x80 {
-                return Ok(ptrace::getregs(self.0)?.rax as i64);
-            }
-        }
-    }
-
-    /// Executes one instruction. Returns the wait status if the thread stops for another reason.
-    pub fn step(self) -> Result<Option<i32>> {
+    /// Makes a single step of the processor. Returns the wait status if the thread stops for
+    /// another reason, such as a breakpoint, whose signal has the code `of_breakpoint`.
+    pub fn single_step(self, of_breakpoint: i32) -> Result<Option<i32>> {
         loop {
             ptrace::step(self.0, None)?;
             let status = self.next_stop()?;
             match status >> 8 {
                 // The watchdog has sent this signal just before the last stop.
                 libc::SIGSTOP => {}
-                libc::SIGTRAP if !self.is_signal_from_kernel()? => return Ok(None),
+                libc::SIGTRAP if self.signal_code()? != of_breakpoint => return Ok(None),
                 _ => return Ok(Some(status)),
             }
         }
     }
 
-    /// Whether the signal for which the thread has stopped comes from `int3` or a forbidden
-    /// instruction.
-    pub fn is_signal_from_kernel(self) -> Result<bool> {
-        Ok(ptrace::getsiginfo(self.0)?.si_code == libc::SI_KERNEL)
-    }
-
-    /// Makes the thread repeat the system call at which it has stopped with `registers`.
-    pub fn rewind_call(self, registers: user_regs_struct) -> Result<()> {
-        let user_regs_struct { orig_rax: rax, rip, .. } = registers;
-        let rip = rip - SYSCALL_SIZE;
-        ptrace::setregs(self.0, user_regs_struct { orig_rax: u64::MAX, rax, rip, ..registers })
+    /// The `si_code` of the signal for which the thread has stopped.
+    pub fn signal_code(self) -> Result<i32> {
+        Ok(ptrace::getsiginfo(self.0)?.si_code)
     }
 }
 
 /// Splits what a system call returns into a value and an error.
 pub(super) fn checked(result: i64) -> Result<i64> {
     if (-4095..0).contains(&result) { Err(Errno::from_raw(-result as i32)) } else { Ok(result) }
-}
-
-pub(super) fn with_arguments(
-    mut registers: user_regs_struct,
-    arguments: &[u64],
-) -> user_regs_struct {
-    let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = &mut registers;
-    for (register, argument) in [rdi, rsi, rdx, r10, r8, r9].into_iter().zip(arguments) {
-        *register = *argument;
-    }
-    registers
 }
 
 /// The text of a thread's file in `/proc`, with lines such as `Name: value`. The text is empty if

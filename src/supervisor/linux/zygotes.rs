@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 
+use super::arch::HAS_ZYGOTES;
 use super::inputs::Inputs;
 use super::kernel::{Kernel, Zygote, ZygoteRequest};
 use super::tracer_error::checked_start;
@@ -52,7 +53,8 @@ impl Zygotes {
         };
         // What has prevented a zygote, such as an open socket, may not be there somewhat earlier.
         let mut candidates = (0..32).map(|power| common.saturating_sub((1 << power) - 1));
-        let call = candidates.find(|it| *it >= earliest && !self.failed.contains(it));
+        let call =
+            candidates.find(|it| HAS_ZYGOTES && *it >= earliest && !self.failed.contains(it));
         self.last_request = call.map(|call| kernel.request_zygote(call));
         Ok(kernel)
     }

@@ -1,5 +1,5 @@
 //! What a program sees of its host, as in a container: its own name, and paths that lead elsewhere.
-#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#![cfg_attr(not(supervised), allow(dead_code))]
 
 mod inodes;
 mod stored_times;

@@ -9,7 +9,7 @@
 //! data and no `TIME_WAIT`. Times are nanoseconds since the run began.
 //!
 //! This is the interface for `seedbed-programs`, and it is not stable.
-#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#![cfg_attr(not(supervised), allow(dead_code))]
 
 mod calls;
 mod connection;
@@ -24,7 +24,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
 pub use packet::{IpHeader, Packet, Payload, Segment};
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 pub(crate) use {
     calls::Received,
     datagrams::{DATAGRAM_MAX, ETHERNET_MTU, LOOPBACK_MTU},

@@ -6,7 +6,8 @@ mod seccomp;
 use nix::libc::{BPF_ABS, BPF_JA, BPF_JEQ, BPF_JGE, BPF_JGT, BPF_JMP, BPF_RET};
 use seccompiler::sock_filter;
 
-use seccomp::{AUDIT_ARCH_X86_64, Trapped, plain_filter, short_filter};
+use crate::arch;
+use seccomp::{AUDIT_ARCH, Trapped, plain_filter, short_filter};
 
 /// What a filter without conditions on arguments returns for a call.
 fn action(code: &[sock_filter], (arch, number): (u32, u32)) -> u32 {
@@ -35,7 +36,7 @@ fn ranges_trap_the_same_calls_as_single_numbers() {
     assert!(ranged.len() * 3 < single.len());
     let i386 = 0x4000_0003;
     for number in (0..600).chain([0x4000_0001, u32::MAX]) {
-        for call in [(AUDIT_ARCH_X86_64, number), (i386, number)] {
+        for call in [(AUDIT_ARCH, number), (i386, number)] {
             assert_eq!(action(&ranged, call), action(&single, call), "{call:?}");
         }
     }

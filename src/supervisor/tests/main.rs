@@ -1,66 +1,66 @@
 //! Tests of the supervisor. The programs are shell scripts, and this test binary itself.
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
+mod arch;
+#[cfg(supervised)]
 mod busy_loops;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod calls;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod common;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod containers;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod datagrams;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod decoder;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod disk;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod facts;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod failures;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod filters;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod inputs;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod locks;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod loopback;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod machines;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod namespaces;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod preemptions;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 #[path = "confine/profile.rs"]
 mod profile;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod retries;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod runners;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod sockets;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod spins;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod stacks;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod steps;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod suites;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod sync_points;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod table;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod vdso;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod zygotes;
 
 /// Stands for all tests of this program, which compile only where the supervisor does.
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg(not(supervised))]
+#[cfg_attr(not(supervised), ignore = "needs x86-64 Linux")]
 #[test]
 fn all_tests_of_the_supervisor() {
     panic!("this platform has no supervisor");

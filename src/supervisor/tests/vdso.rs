@@ -10,6 +10,7 @@ use nix::sys::signal::SigSet;
 use rustix::time::{ClockId, clock_gettime};
 use seedbed_supervisor::Rules;
 
+use crate::arch::emulated_constant;
 use crate::common::{check, guest, lines, shell};
 use crate::containers::inside;
 use crate::profile::Engine;
@@ -80,7 +81,7 @@ fn the_uptime_and_the_uuids_of_the_real_proc_are_virtual() {
     assert_ne!(lines(&launch)[2], first[2]);
 }
 
-/// Rust handles `SIGSEGV`, to report an overflow of the stack. `cpuid` traps like `rdtsc`.
+/// Rust handles `SIGSEGV`, to report an overflow of the stack.
 #[test]
 fn an_emulated_instruction_with_blocked_signals_keeps_the_handlers() {
     let mut launch = guest(|| {
@@ -89,11 +90,10 @@ fn an_emulated_instruction_with_blocked_signals_keeps_the_handlers() {
             let set = status.lines().find_map(|line| line.strip_prefix("SigCgt:\t")).unwrap();
             u64::from_str_radix(set, 16).unwrap()
         };
-        let vendor = || std::arch::x86_64::__cpuid(std::hint::black_box(0));
-        let earlier = (vendor(), caught());
+        let earlier = (emulated_constant(), caught());
         assert_ne!(earlier.1 & 1 << (libc::SIGSEGV - 1), 0);
         SigSet::all().thread_block().unwrap();
-        assert_eq!((vendor(), caught()), earlier);
+        assert_eq!((emulated_constant(), caught()), earlier);
     });
     launch.rules = Rules::V5;
     check(&launch);

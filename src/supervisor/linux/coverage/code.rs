@@ -10,12 +10,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use iced_x86::{Decoder, DecoderOptions, Mnemonic};
-
 use super::{Target, jump_tables};
 use crate::SiteKind;
-use crate::linux::instruction::{Flow, Instruction, LENGTH_MAX};
-use crate::linux::sites::{Location, is_load, kind_after, kind_of};
+use crate::linux::arch::{self, Decoded, Flow, Instruction, LENGTH_MAX, Successor};
+use crate::linux::sites::{Location, kind_after};
 use crate::linux::source_coverage;
 use crate::linux::sys::PAGE;
 
@@ -24,7 +22,7 @@ use crate::linux::sys::PAGE;
 const MISSES: u32 = 4;
 const MISSES_MAX: u32 = 256;
 /// The number of bytes of code that are read at once.
-const PIECE: usize = 256;
+const PIECE: usize = if LENGTH_MAX > 32 { 8 * LENGTH_MAX } else { 256 };
 
 /// An instruction whose target varies: an indirect jump or call, or a return to an unknown caller.
 #[derive(Clone)]
@@ -159,29 +157,25 @@ impl Code {
         let start = entry.address;
         let read = |length| target.breakpoints.read(target.tracee, start, length);
         let Ok(bytes) = read(PIECE).or_else(|_| read(PAGE - start as usize % PAGE)) else { return };
-        let mut decoder = Decoder::with_ip(64, &bytes, start, DecoderOptions::NONE);
+        let (mut instructions, mut next) = (arch::instructions(start, &bytes), start);
         let mut previous = None;
         let find = || source_coverage::counters(target.tracee).unwrap_or_default();
         let counters = self.counters.get_or_insert_with(find).clone();
         loop {
-            let (address, rest) = (decoder.ip(), &bytes[decoder.position()..]);
+            let (address, rest) = (next, &bytes[(next - start) as usize..]);
             // A point and its follower must be in the same piece.
             if rest.len() < if previous.is_some() { LENGTH_MAX } else { 2 * LENGTH_MAX } {
                 return self
                     .reached
                     .extend((address > start).then_some(Entry { address, ..entry }));
             }
-            // Zeros may be the padding after a call that does not return.
-            if rest.starts_with(&[0, 0]) {
-                return;
-            }
-            let (whole, instruction) = (decoder.decode(), Instruction::decode(address, rest));
+            let decoded = instructions.next().filter(|it| it.successor != Successor::Padding);
+            let Some(decoded @ Decoded { variable, .. }) = decoded else { return };
+            next = decoded.next;
             let location = Location { address, code: u64::from_le_bytes(rest.as_chunks().0[0]) };
-            let variable = whole.is_ip_rel_memory_operand().then(|| whole.ip_rel_memory_address());
             let is_counter = variable.is_some_and(|it| counters.contains(&it));
-            let flow = instruction.flow();
-            let own = kind_of(&instruction, &whole).filter(|_| !is_counter);
-            if let Some(kind) = kind_after(previous, &instruction) {
+            let own = decoded.kind.filter(|_| !is_counter);
+            if let Some(kind) = kind_after(previous, &decoded) {
                 self.found.last_mut().expect("it is a point").follower = Some((location, kind));
             }
             if !self.known.insert(address) {
@@ -191,11 +185,12 @@ impl Code {
             // The instruction after an increment follows the same point.
             previous = if is_counter { previous } else { own };
             let is_constant = variable.is_some_and(|it| target.unwinder.mappings.is_constant(it));
-            if let Some(kind) = own.or((is_load(&whole) && !is_constant).then_some(SiteKind::Load))
+            if let Some(kind) = own.or((decoded.is_load && !is_constant).then_some(SiteKind::Load))
             {
+                let instruction = Instruction::decode(address, rest);
                 self.found.push(Found { location, instruction, variable, kind, follower: None });
             }
-            if !self.follow(target, (&whole, flow), location, entry.has_known_caller) {
+            if !self.follow(target, &decoded, location, entry.has_known_caller) {
                 return;
             }
         }
@@ -205,30 +200,24 @@ impl Code {
     fn follow(
         &mut self,
         target: &mut Target<'_>,
-        (whole, flow): (&iced_x86::Instruction, Flow),
+        &Decoded { flow, successor, variable, .. }: &Decoded,
         location: Location,
         has_known_caller: bool,
     ) -> bool {
-        use Mnemonic::{Hlt, INVALID, Int, Int3, Invd, Jmp, Ud0, Ud1, Ud2};
         let is_call = matches!(flow, Flow::Call | Flow::IndirectCall);
         let entry = |address| Entry { address, has_known_caller: has_known_caller || is_call };
-        match (flow, whole.mnemonic()) {
-            (_, Hlt | INVALID | Int | Int3 | Ud0 | Ud1 | Ud2) => return false,
-            // This is the trap for `rdrand`, whose operand follows it.
-            (_, Invd) => self.reached.push(entry(whole.next_ip() + 1)),
+        match (flow, successor) {
+            (_, Successor::None) => return false,
+            (_, Successor::Target(address)) => self.reached.push(entry(address)),
             (Flow::Branch(sides), _) => {
                 sides.into_iter().for_each(|it| self.watch(target, entry(it)))
             }
-            (Flow::Call, _) | (Flow::Direct, Jmp) => {
-                self.reached.push(entry(whole.near_branch_target()));
-            }
             // The slot is one of the linker's table, which does not change any more.
             (Flow::IndirectCall | Flow::IndirectJump, _)
-                if whole.is_ip_rel_memory_operand()
-                    && target.unwinder.mappings.is_constant(whole.ip_rel_memory_address()) =>
+                if let Some(slot) =
+                    variable.filter(|it| target.unwinder.mappings.is_constant(*it)) =>
             {
-                let slot = target.tracee.read_value(whole.ip_rel_memory_address());
-                self.reached.extend(slot.map(entry));
+                self.reached.extend(target.tracee.read_value(slot).map(entry));
             }
             (Flow::Return, _) if has_known_caller => {}
             (Flow::IndirectCall | Flow::IndirectJump | Flow::Return, _) => {

@@ -5,17 +5,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 use nix::Result;
-use nix::libc::user_regs_struct;
-use nix::sys::ptrace;
 
 use super::code::{Code, Entry, Found};
 use super::optimisation::Optimisation;
 use super::sharing::{Pass, Sharing, Use};
 use super::{Progress, Target};
+use crate::linux::arch::{HAS_OUTLINE_ATOMICS, Registers};
 use crate::linux::mappings::FilePosition;
 use crate::linux::sites::{self, Location};
 use crate::linux::symbols::Symbols;
-use crate::preemption::{SyncPoint, is_of_runtime};
+use crate::preemption::{SyncPoint, is_of_runtime, is_outline_atomic};
 use crate::{Site, SiteKind};
 
 /// The most passes of one synchronising instruction that are observed in a round.
@@ -130,8 +129,8 @@ impl Executable {
 
     /// Begins to follow the thread of `target`, and returns its number.
     pub fn add_thread(&mut self, target: &mut Target<'_>) -> Result<usize> {
-        let registers = ptrace::getregs(target.tracee.0)?;
-        let mut addresses = vec![registers.rip];
+        let registers = Registers::of(target.tracee)?;
+        let mut addresses = vec![registers.pc()];
         target.unwinder.unwind(target.tracee, &registers, &mut |return_address, _| {
             addresses.push(return_address);
             addresses.len() < EARLIER_FRAMES_MAX
@@ -201,6 +200,11 @@ impl Executable {
         symbols.function(symbols.address(position.offset))
     }
 
+    fn is_in_atomic_access(&self, position: &FilePosition) -> bool {
+        let symbols = &self.symbols[&position.path];
+        symbols.is_in_atomic_access(symbols.address(position.offset))
+    }
+
     fn is_unoptimised(&self, Candidate { found, position, .. }: &Candidate) -> bool {
         self.function_at(position)
             .is_some_and(|function| self.optimisation.rules_out(&function, found.location.address))
@@ -211,15 +215,19 @@ impl Executable {
         &self,
         target: &Target<'_>,
         Candidate { found, position, .. }: &Candidate,
-        registers: &user_regs_struct,
+        registers: &Registers,
     ) -> State {
         let symbols = &self.symbols[&position.path];
         let offset = symbols.address(position.offset);
         let is_lock = || {
-            symbols.function(offset).is_some_and(|name| LOCKS.iter().any(|it| name.contains(it)))
+            let is_shared_by_locks = HAS_OUTLINE_ATOMICS && found.kind == SiteKind::Atomic;
+            symbols.function(offset).map_or(is_shared_by_locks, |name| {
+                LOCKS.iter().any(|part| name.contains(part)) || is_outline_atomic(&name)
+            })
         };
         let is_synchronising = !matches!(found.kind, SiteKind::Load | SiteKind::Store)
-            || symbols.is_in_atomic_access(offset);
+            || found.instruction.is_ordered()
+            || self.is_in_atomic_access(position);
         let operand = found.instruction.operand_address(registers);
         let is_constant = operand.is_some_and(|it| target.unwinder.mappings.is_constant(it));
         match found.kind {
@@ -240,8 +248,8 @@ impl Executable {
 
     /// Notes that the thread with the number `thread` has stopped at a breakpoint with `registers`,
     /// and executes that instruction next.
-    pub fn visit(&mut self, target: &mut Target<'_>, thread: usize, registers: &user_regs_struct) {
-        let address = registers.rip;
+    pub fn visit(&mut self, target: &mut Target<'_>, thread: usize, registers: &Registers) {
+        let address = registers.pc();
         if !self.is_watched(address) {
             return;
         }
@@ -276,6 +284,7 @@ impl Executable {
                 how.is_synchronising.then(|| target.unwinder.callers(target.tracee, registers));
             if matches!(kind, SiteKind::Load | SiteKind::Store)
                 && let Some(callers) = callers.as_ref().filter(|it| !it.names.is_empty())
+                && (!instruction.is_ordered() || self.is_in_atomic_access(&candidate.position))
             {
                 self.optimisation.note_call(&callers.names[0], callers.addresses[0]);
             }
@@ -303,7 +312,7 @@ impl Executable {
     /// Notes that the thread of `target` has just executed the instruction at `address`.
     pub fn note_step(&mut self, target: &mut Target<'_>, address: u64) -> Result<()> {
         if self.code.is_open_jump(address) {
-            self.code.note_jump(target, address, ptrace::getregs(target.tracee.0)?.rip);
+            self.code.note_jump(target, address, Registers::of(target.tracee)?.pc());
             self.explore(target);
         }
         Ok(())

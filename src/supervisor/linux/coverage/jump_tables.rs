@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use iced_x86::{Decoder, DecoderOptions, Mnemonic};
-
 use super::Target;
+use crate::linux::arch::{self, JumpTable, JumpTables};
 use crate::linux::symbols::Symbols;
+use crate::linux::tracee::Tracee;
 
 /// The addresses of the function around `address`, if its file has a symbol for it.
 pub(super) fn function_around(target: &mut Target<'_>, address: u64) -> Option<Range<u64>> {
@@ -20,34 +20,29 @@ pub(super) fn function_around(target: &mut Target<'_>, address: u64) -> Option<R
     Some(address - (in_file - start)..address + (end - in_file))
 }
 
+/// The address to which the entry `index` of `table` leads.
+fn target_of(tracee: Tracee, table: &JumpTable, index: usize) -> Option<u64> {
+    let &JumpTable { address, base, entry_size, is_signed, scale, .. } = table;
+    let mut bytes = tracee.read(address + (index * entry_size) as u64, entry_size).ok()?;
+    let is_negative = is_signed && bytes.last()?.cast_signed() < 0;
+    bytes.resize(size_of::<i64>(), if is_negative { u8::MAX } else { 0 });
+    Some(base.wrapping_add_signed(i64::from_le_bytes(bytes.try_into().ok()?) * scale))
+}
+
 /// The instructions to which the jump tables of `function` lead.
 ///
-/// A table of position-independent code has 32-bit offsets from its own address, which a `lea`
-/// loads. Its length is unknown, so it ends at the first entry that is no instruction of the
+/// The length of a table is unknown, so it ends at the first entry that is no instruction of the
 /// function. A wrong guess thus costs only a breakpoint.
 pub(super) fn targets(target: &Target<'_>, function: &Range<u64>) -> BTreeSet<u64> {
     let length = (function.end - function.start) as usize;
     let code = target.breakpoints.read(target.tracee, function.start, length).unwrap_or_default();
-    let (mut instructions, mut tables) = (Vec::new(), BTreeSet::new());
-    for instruction in Decoder::with_ip(64, &code, function.start, DecoderOptions::NONE) {
-        // After data, or after the trap for `rdrand`, the decoder may be within an instruction.
-        if instruction.is_invalid() || instruction.mnemonic() == Mnemonic::Invd {
-            break;
-        }
-        instructions.push(instruction.ip());
-        if instruction.mnemonic() == Mnemonic::Lea && instruction.is_ip_rel_memory_operand() {
-            tables.insert(instruction.ip_rel_memory_address());
-        }
-    }
+    let JumpTables { mut instructions, tables } = arch::jump_tables(function.start, &code);
     // The entry of an unreachable arm may be the end of the function.
     instructions.push(function.end);
     let mut all = BTreeSet::new();
-    for table in tables.into_iter().filter(|it| target.unwinder.mappings.is_constant(*it)) {
-        all.extend((table..).step_by(size_of::<i32>()).map_while(|entry| {
-            let offset: i32 = target.tracee.read_value(entry).ok()?;
-            let address = table.wrapping_add_signed(offset.into());
-            instructions.binary_search(&address).ok().map(|_| address)
-        }));
+    for table in tables.iter().filter(|it| target.unwinder.mappings.is_constant(it.address)) {
+        let entries = (0..table.entries_max).map_while(|it| target_of(target.tracee, table, it));
+        all.extend(entries.take_while(|address| instructions.binary_search(address).is_ok()));
     }
     all.remove(&function.end);
     all

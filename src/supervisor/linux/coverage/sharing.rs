@@ -1,8 +1,8 @@
 //! Finds out how often threads pass each preemption point, and at which points they use the same
 //! memory.
 //!
-//! An atomic load or store of x86-64 is an ordinary `mov`. In optimised code it shows only by such
-//! a conflict: another thread later writes what it has read, or uses that memory atomically.
+//! An atomic load or store is often an ordinary instruction. In optimised code it then shows only
+//! by such a conflict: another thread later writes what it has read, or uses that memory atomically.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -15,7 +15,7 @@ use super::thread::{Action, Id, Syscall};
 use crate::linux::abi::Rlimit;
 use crate::linux::injection::with_thread;
 use crate::linux::mappings::regions;
-use crate::linux::sys::PAGE;
+use crate::linux::sys::page_size;
 use crate::linux::tracee::ProcFile;
 
 /// The address from which Linux looks upwards for room for a mapping with `MAP_32BIT`.
@@ -27,7 +27,7 @@ impl Kernel {
         let thread = &self.threads[&thread];
         let sizes = ProcFile::read(thread.tracee.0, "statm").into_text();
         let pages: u64 = sizes.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0);
-        (pages * PAGE as u64).saturating_sub(self.processes[&thread.process].image.reserved)
+        (pages * page_size()).saturating_sub(self.processes[&thread.process].image.reserved)
     }
 
     /// Does the work of a `prlimit64` on `RLIMIT_AS`, for the thread `id` or for the caller if that

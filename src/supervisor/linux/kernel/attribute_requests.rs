@@ -6,10 +6,9 @@ use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
-use nix::libc::*;
-
 use super::path_requests::{Named, WORKING_DIRECTORY, followed, path, real_path};
 use super::thread::Syscall;
+use crate::linux::arch::libc::*;
 use crate::point::CallKind;
 
 /// What a call changes about its file.

@@ -1,14 +1,13 @@
 //! What a thread does at a breakpoint, which may serve preemptions, a busy loop and coverage.
 
 use nix::Result;
-use nix::libc::user_regs_struct;
-use nix::sys::ptrace;
 
 use super::Kernel;
 use super::pending::Occasion;
 use super::thread::Id;
 use crate::Rules;
 use crate::core_files::Moment;
+use crate::linux::arch::{BREAKPOINT_ADVANCE, Registers};
 use crate::linux::coverage::{Coverage, Executable, Target};
 use crate::linux::displaced::Displaced;
 use crate::linux::spin::Repetitions;
@@ -35,13 +34,13 @@ impl Kernel {
         repetitions: &mut Repetitions,
     ) -> Result<Option<AfterBreakpoint>> {
         let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
-        let mut registers = ptrace::getregs(tracee.0)?;
-        let address = registers.rip.wrapping_sub(1);
+        let registers = Registers::of(tracee)?;
+        let address = registers.pc().wrapping_sub(BREAKPOINT_ADVANCE);
         if !self.process(process)?.image.breakpoints.contains(address) {
             return Ok(None);
         }
-        registers.rip = address;
-        ptrace::setregs(tracee.0, registers)?;
+        let registers = registers.with_pc(address);
+        registers.store(tracee)?;
         self.children.shared_state.discount_stop();
         let is_resumed = self.thread(id)?.stopped_at.take() == Some(address);
         if self.ends_slice_at(id, &registers, is_resumed)? {
@@ -83,14 +82,9 @@ impl Kernel {
 
     /// Counts a pass of the thread `id`, which is at a breakpoint with `registers`. Returns whether
     /// that ends its time slice.
-    fn ends_slice_at(
-        &mut self,
-        id: Id,
-        registers: &user_regs_struct,
-        is_resumed: bool,
-    ) -> Result<bool> {
+    fn ends_slice_at(&mut self, id: Id, registers: &Registers, is_resumed: bool) -> Result<bool> {
         let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
-        let occasion = Occasion::Instruction { address: registers.rip, is_resumed };
+        let occasion = Occasion::Instruction { address: registers.pc(), is_resumed };
         let callers = match self.pending.needs_callers(occasion) {
             true => self.process(process)?.image.unwinder.callers(tracee, registers).names,
             false => Vec::new(),
@@ -98,7 +92,7 @@ impl Kernel {
         if let Some(preemption) = self.due_preemption(occasion, &callers) {
             return self.preempt(id, preemption, None).map(|()| true);
         }
-        Ok(!is_resumed && self.count_iteration(id, registers.rip)?)
+        Ok(!is_resumed && self.count_iteration(id, registers.pc())?)
     }
 
     /// Prepares the breakpoints before the thread `id` runs.

@@ -8,14 +8,13 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use nix::Result;
-use nix::sys::ptrace;
 use nix::time::clock_getcpuclockid;
 
 use super::Kernel;
 use super::scheduler::Iteration;
 use super::thread::{Id, Priority, Thread};
 use crate::busy_loops::{BusyLoops, Moment, Observation};
-use crate::linux::instruction::Flow;
+use crate::linux::arch::{self, Flow, Registers};
 use crate::linux::sites::{self, Location};
 use crate::linux::symbols::Symbols;
 use crate::time::SECOND;
@@ -25,7 +24,6 @@ use crate::{Failure, Rules, Site, SiteKind};
 const PROBE_STEPS: u32 = 8_000;
 /// The fewest iterations within these steps by which a loop is recognised.
 const ITERATIONS_MIN: u32 = 3;
-const PUSHF: u8 = 0x9c;
 /// The CPU time without a system call after which a thread is suspected of a busy loop.
 const LOOP_TIME: Duration = Duration::from_millis(300);
 /// The number of unobserved system calls, such as those of `malloc`, after which the tracer looks
@@ -36,6 +34,8 @@ const CALLS_PER_LOOK: u32 = 256;
 struct LoopProbe {
     moment: Moment,
     steps: u32,
+    /// The calls since the first step that have not returned, and that the stack does not show.
+    depth: i64,
     counts: Counts,
 }
 
@@ -80,7 +80,8 @@ impl LoopHeads {
     }
 }
 
-/// How often a thread has executed each instruction, by its stack pointer and its address.
+/// How often a thread has executed each instruction, by its frame and its address. An inner
+/// frame has a lower number.
 type Counts = BTreeMap<(u64, Reverse<u64>), u32>;
 
 /// The addresses of the outermost loop's instructions in ascending order. They hardly depend on
@@ -174,7 +175,8 @@ impl Kernel {
         let due = LOOP_TIME.min(self.cpu_max / 8) * 8_u32.saturating_pow(computation.probes);
         if spent >= due || computation.probes == 0 && state.is_memory_filling.load(Relaxed) {
             computation.probes += 1;
-            computation.probe = Some(LoopProbe { moment, steps: 0, counts: Counts::new() });
+            computation.probe =
+                Some(LoopProbe { moment, steps: 0, depth: 0, counts: Counts::new() });
         }
         Ok(())
     }
@@ -182,21 +184,25 @@ impl Kernel {
     /// Goes on with the probe of the thread `id`, and ends the program if it finds a new loop.
     /// Returns the wait status if the thread stops for another reason.
     pub(super) fn probe_for_loop(&mut self, id: Id) -> Result<Option<i32>> {
-        let (tracee, mut last) = (self.thread(id)?.tracee, (0, 0));
+        let (tracee, mut last) = (self.thread(id)?.tracee, None);
         let probe = self.busy_loops.computation.probe.take().filter(|_| !self.may_end_process);
-        let Some(LoopProbe { moment, steps, mut counts }) = probe else { return Ok(None) };
+        let Some(LoopProbe { moment, steps, mut depth, mut counts }) = probe else {
+            return Ok(None);
+        };
         for steps in steps + 1..=PROBE_STEPS {
-            let registers = ptrace::getregs(tracee.0)?;
-            // A string instruction takes a step for each element, which it counts in `rcx`.
-            let (rip, rcx) = std::mem::replace(&mut last, (registers.rip, registers.rcx));
-            if rip != registers.rip || rcx == registers.rcx {
-                *counts.entry((registers.rsp, Reverse(registers.rip))).or_default() += 1;
+            let registers = Registers::of(tracee)?;
+            if !last.replace(registers).is_some_and(|it| registers.is_within_instruction(&it)) {
+                let frame = registers.sp().wrapping_add_signed(-depth);
+                *counts.entry((frame, Reverse(registers.pc()))).or_default() += 1;
             }
             self.children.shared_state.discount_stop();
-            if tracee.read_value(registers.rip) == Ok(PUSHF) {
+            let Some(change) = arch::hidden_depth_change(tracee, registers.pc()) else {
                 return Ok(None);
-            } else if let Some(status) = tracee.step()? {
-                self.busy_loops.computation.probe = Some(LoopProbe { moment, steps, counts });
+            };
+            depth += change;
+            if let Some(status) = arch::step(tracee)? {
+                self.busy_loops.computation.probe =
+                    Some(LoopProbe { moment, steps, depth, counts });
                 return Ok(Some(status));
             }
         }

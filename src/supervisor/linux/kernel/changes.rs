@@ -6,7 +6,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
-use nix::libc::*;
 
 use super::Kernel;
 use super::descriptors::File;
@@ -18,6 +17,7 @@ use super::thread::Syscall;
 use crate::Rules;
 use crate::disk::path_of;
 use crate::identity::Identity;
+use crate::linux::arch::libc::*;
 
 /// What a call does to the directory entry at one path.
 #[derive(Clone, Copy, PartialEq)]

@@ -6,10 +6,9 @@
 
 use std::collections::VecDeque;
 
-use nix::libc::*;
-
 use super::Kernel;
 use super::thread::Syscall;
+use crate::linux::arch::libc::*;
 use crate::output::{Denial, Denied};
 
 /// The number of further system calls that are work, after which a denial is forgotten.

@@ -9,7 +9,7 @@ use super::thread::{Event, Id, Syscall, Wait};
 use crate::linux::shim::{Entry, FastPathBudget};
 use crate::output::Stream;
 
-/// The numbers of stops at one `syscall` instruction after which the tracer tries to patch it.
+/// The numbers of stops at one system call after which the tracer tries to patch it.
 /// There are several tries, since a breakpoint may be in the way.
 const STOPS_BEFORE_PATCH: [u32; 3] = [4, 32, 256];
 
@@ -23,11 +23,11 @@ impl Kernel {
             && !process.image.shims.is_empty()
             && self.coverage.is_none()
         {
-            let stops = process.image.stops.entry(call.registers.rip).or_default();
+            let stops = process.image.stops.entry(call.registers.pc()).or_default();
             *stops = stops.saturating_add(1);
             if STOPS_BEFORE_PATCH.contains(stops) {
                 let shims = &process.image.shims;
-                self.shim.patch(call.tracee, shims, call.number(), call.registers.rip);
+                self.shim.patch(call.tracee, shims, call.number(), call.registers.pc());
             }
         }
     }

@@ -11,6 +11,7 @@ use nix::libc::*;
 use super::syscalls::{argument_has, argument_is};
 use super::thread::Syscall;
 use super::{Kernel, user_ids};
+use crate::linux::arch::LOW_MAPPING;
 use crate::linux::credentials;
 use crate::linux::seccomp::Trapped;
 
@@ -18,8 +19,11 @@ use crate::linux::seccomp::Trapped;
 const OPTIONS: [i32; 4] = [PR_GET_DUMPABLE, PR_SET_CHILD_SUBREAPER, PR_SET_DUMPABLE, PR_SET_TSC];
 /// The guarded commands of `fcntl`, which return the real id of a lock's owner.
 const LOCK_QUERIES: [i32; 2] = [F_GETLK, F_OFD_GETLK];
-/// The flags of a guarded `mmap`.
-const LOW_MEMORY: i32 = MAP_32BIT | MAP_ANONYMOUS;
+
+/// The flags of a guarded `mmap`, if the processor has them.
+fn low_memory() -> Option<i32> {
+    LOW_MAPPING.map(|flag| flag | MAP_ANONYMOUS)
+}
 
 /// The guarded calls for a program of this thread, which `is_moved` to fixed addresses or not.
 pub(super) fn trapped(is_moved: bool) -> Trapped {
@@ -39,8 +43,9 @@ pub(super) fn trapped(is_moved: bool) -> Trapped {
             (SYS_getrlimit, argument_is(0, RLIMIT_AS as i32)),
             (SYS_setrlimit, argument_is(0, RLIMIT_AS as i32)),
             (SYS_mlockall, argument_has(0, MCL_CURRENT)),
-            (SYS_mmap, argument_has(3, LOW_MEMORY)),
         ];
+        let low = low_memory().map(|flags| (SYS_mmap, argument_has(3, flags)));
+        let conditions = conditions.into_iter().chain(low);
         all.extend(conditions.map(|(number, condition)| (number, vec![condition.seccomp_rule()])));
     }
     all
@@ -60,7 +65,7 @@ impl Kernel {
             SYS_chroot => self.chroot(call).map(Some),
             SYS_rt_sigaction => self.note_segv_handler(call).map(|()| None),
             SYS_mlockall => self.lock_memory(call),
-            SYS_mmap if call.arguments()[3] as i32 & LOW_MEMORY == LOW_MEMORY => {
+            SYS_mmap if low_memory().is_some_and(|it| call.arguments()[3] as i32 & it == it) => {
                 self.map_low(call).map(Some)
             }
             _ => return Ok(false),
@@ -74,7 +79,7 @@ impl Kernel {
     }
 
     /// The result of a guarded `prctl`; `None` if Linux is to run it. The process stays dumpable,
-    /// which only the tracer notices, and `rdtsc` keeps trapping.
+    /// which only the tracer notices, and reads of the processor's counter keep trapping.
     fn guard_prctl(&mut self, call: &Syscall) -> Result<Option<i64>> {
         let [option, value, ..] = call.arguments();
         let process = self.process(call.process)?;

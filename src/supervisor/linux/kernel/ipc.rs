@@ -12,7 +12,8 @@ use zerocopy::IntoBytes;
 
 use super::Kernel;
 use super::thread::{Action, Syscall};
-use crate::linux::abi::{IpcPerm, MsqidDs, Sembuf, SemidDs, ShmidDs};
+use crate::linux::abi::{IpcPerm, MsqidDs, Sembuf, ShmidDs};
+use crate::linux::arch::SemidDs;
 use crate::linux::clock::EPOCH;
 use crate::linux::sys;
 use crate::linux::tracee::checked;

@@ -1,16 +1,17 @@
 //! What a program learns about its machine: clocks, random bytes, processors and load.
 
-use nix::sys::ptrace;
-use nix::{Error, Result, libc};
+use nix::{Error, Result};
 use rand_chacha::rand_core::Rng;
 use zerocopy::FromZeros;
 
 use super::Kernel;
-use super::thread::{Action, Syscall};
+use super::thread::{Action, Id, Syscall, Thread};
 use crate::Rules;
 use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timex, Timezone, Tms};
-use crate::linux::processor::{self, Patch};
-use crate::linux::tracee::{Tracee, checked};
+use crate::linux::arch::libc;
+use crate::linux::arch::{Patch, Source, Trap};
+use crate::linux::patches;
+use crate::linux::tracee::checked;
 use crate::linux::tracer_error::TracerResult;
 use crate::time::{MICROSECOND, MILLISECOND, NANOSECOND, SECOND};
 
@@ -42,24 +43,25 @@ impl Kernel {
         Ok(Action::Return(0))
     }
 
-    /// Emulates the instruction at which `tracee` has got `SIGSEGV`, if it is one that the
-    /// supervisor has made trap, and returns whether it is. The timestamp counter runs at 1 GHz.
-    pub(super) fn emulate_instruction(&mut self, tracee: Tracee) -> Result<bool> {
-        let mut registers = ptrace::getregs(tracee.0)?;
-        match tracee.read(registers.rip, 3).as_deref() {
-            Ok([0x0f, 0x31, _]) => registers.rip += 2,
-            Ok([0x0f, 0x01, 0xf9]) => (registers.rip, registers.rcx) = (registers.rip + 3, 0),
-            _ if self.rules < Rules::V4 => return Ok(false),
-            _ => {
-                let emulated =
-                    processor::emulate(tracee, &mut registers, || self.entropy().next_u64());
-                return ptrace::setregs(tracee.0, registers).map(|()| emulated.is_some());
+    /// Emulates the instruction at which the thread `id` has got `signal`, if it is one that the
+    /// supervisor has made trap, and returns whether it is.
+    pub(super) fn emulate_instruction(&mut self, id: Id, signal: i32) -> Result<bool> {
+        let &mut Thread { tracee, process, .. } = self.thread(id)?;
+        let breakpoints = &self.process(process)?.image.breakpoints;
+        let read = |address, length| breakpoints.read(tracee, address, length);
+        let trap = Trap::at(tracee, signal, &read)?;
+        let Some(trap) = trap.filter(|it| self.rules >= Rules::V4 || !it.is_patch()) else {
+            return Ok(false);
+        };
+        let value = match trap.source() {
+            Source::Counter => {
+                self.clock.tick();
+                self.clock.read(libc::CLOCK_MONOTONIC).unsigned_nanos()
             }
-        }
-        self.clock.tick();
-        let cycles = self.clock.read(libc::CLOCK_MONOTONIC).unsigned_nanos();
-        (registers.rdx, registers.rax) = (cycles >> 32, cycles & 0xffff_ffff);
-        ptrace::setregs(tracee.0, registers).map(|()| true)
+            Source::Random => self.entropy().next_u64(),
+            Source::Fixed => 0,
+        };
+        trap.complete(value).store(tracee).map(|()| true)
     }
 
     /// Handles an `mmap` of code, and patches the instructions in it that must trap.
@@ -72,9 +74,10 @@ impl Kernel {
         } else if self.last_id != self.root {
             self.pending.note_library();
         }
-        let all = processor::patches(&call.tracee.descriptor_path(fd as i32));
-        let is_mapped =
-            |patch: &&Patch| patch.offset >= offset && patch.offset - offset + 2 <= length;
+        let all = patches::of(&call.tracee.descriptor_path(fd as i32));
+        let is_mapped = |patch: &&Patch| {
+            patch.offset >= offset && patch.offset - offset + patch.trap.len() as u64 <= length
+        };
         if !all.iter().any(|patch| is_mapped(&patch)) {
             return Ok(Action::Pass);
         }

@@ -7,9 +7,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
-use nix::libc::*;
 
 use super::thread::Syscall;
+use crate::linux::arch::libc::*;
 use crate::linux::tracee::Tracee;
 use crate::linux::tracer_error::TracerResult;
 

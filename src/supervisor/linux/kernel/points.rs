@@ -6,7 +6,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use nix::Result;
-use nix::libc::*;
 use nix::sys::stat::fstat;
 
 use super::descriptors::File;
@@ -16,6 +15,7 @@ use super::thread::{Action, Syscall};
 use super::{Kernel, attribute_requests};
 use crate::Rules;
 use crate::disk::path_of;
+use crate::linux::arch::libc::*;
 use crate::namespace::TMP;
 use crate::output::Stream;
 use crate::point::{CallKind, Decision, Point};

@@ -1,12 +1,13 @@
 //! Waiting for several files: `poll`, `select` and `epoll`.
 
+use nix::Result;
 use nix::errno::Errno;
 use nix::poll::PollFlags;
-use nix::{Result, libc};
 
 use super::Kernel;
 use super::thread::{Action, Event, Syscall, Wait};
 use crate::linux::abi::Pollfd;
+use crate::linux::arch::libc;
 use crate::time::{MICROSECOND, MILLISECOND, NANOSECOND, Time};
 
 const FILES_MAX: u32 = 1 << 20;

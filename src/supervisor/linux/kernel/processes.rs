@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
+use nix::Result;
 use nix::errno::Errno;
-use nix::sys::ptrace;
 use nix::unistd::Pid;
-use nix::{Result, libc};
 use zerocopy::{FromZeros, IntoBytes};
 
 use super::Kernel;
@@ -21,6 +20,8 @@ use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
 use crate::core_files::Moment;
 use crate::linux::abi::{Rusage, Sigaction, SiginfoHead};
+use crate::linux::arch::libc;
+use crate::linux::arch::{Registers, reorder_clone_arguments};
 use crate::linux::breakpoints::Breakpoints;
 use crate::linux::callers::Unwinder;
 use crate::linux::tracee::Tracee;
@@ -70,7 +71,7 @@ pub(super) struct Image {
     pub has_had_segv: bool,
     /// The addresses at which the process has mapped the shim.
     pub shims: Vec<u64>,
-    /// For each address after a `syscall` that the shim could serve, the number of stops there.
+    /// For each address after a system call that the shim could serve, the number of stops there.
     pub stops: BTreeMap<u64, u32>,
     pub breakpoints: Breakpoints,
     /// The address of the breakpoint at Rust's panics, if they get core files.
@@ -163,10 +164,11 @@ impl Kernel {
     }
 
     pub(super) fn clone_task(&mut self, call: &mut Syscall) -> Result<Action> {
-        let [flags, stack, parent_tid, child_tid, tls, _] = match call.number() {
-            libc::SYS_fork => [0; 6],
-            libc::SYS_vfork => [(libc::CLONE_VM | libc::CLONE_VFORK) as u64, 0, 0, 0, 0, 0],
-            _ => call.arguments(),
+        let [first, second, third, fourth, fifth, _] = call.arguments();
+        let [flags, stack, parent_tid, child_tid, tls] = match call.number() {
+            libc::SYS_fork => [0; 5],
+            libc::SYS_vfork => [(libc::CLONE_VM | libc::CLONE_VFORK) as u64, 0, 0, 0, 0],
+            _ => reorder_clone_arguments([first, second, third, fourth, fifth]),
         };
         let has = |flag: i32| flags & flag as u64 != 0;
         if self.threads.len() >= THREADS_MAX {
@@ -183,8 +185,8 @@ impl Kernel {
         let emulated = if gets_file { libc::CLONE_PIDFD } else { 0 };
         let removed = (libc::CLONE_VFORK | libc::CLONE_UNTRACED | emulated) as u64;
         let real_flags = (flags & !removed) | libc::CLONE_PARENT as u64;
-        let real =
-            call.execute(libc::SYS_clone, &[real_flags, stack, parent_tid, child_tid, tls])?;
+        let arguments = reorder_clone_arguments([real_flags, stack, parent_tid, child_tid, tls]);
+        let real = call.execute(libc::SYS_clone, &arguments)?;
         if real < 0 {
             return Ok(Action::Executed(real));
         }
@@ -207,11 +209,7 @@ impl Kernel {
             thread.exit_futex = child_tid;
         }
         self.threads.insert(id, thread);
-        let libc::user_regs_struct { rsp, fs_base, .. } = first_stop(tracee)?;
-        ptrace::setregs(
-            tracee.0,
-            libc::user_regs_struct { rax: 0, rsp, fs_base, ..call.registers },
-        )?;
+        call.registers.with_result(0).with_memory_of(first_stop(tracee)?).store(tracee)?;
         if has(libc::CLONE_PARENT_SETTID) {
             call.tracee.write_int(parent_tid, id)?;
         }
@@ -480,9 +478,9 @@ impl Kernel {
 
 /// Waits until the new thread `tracee` has stopped, and returns its registers. The stop may have
 /// been reported already.
-fn first_stop(tracee: Tracee) -> Result<libc::user_regs_struct> {
+fn first_stop(tracee: Tracee) -> Result<Registers> {
     loop {
-        match ptrace::getregs(tracee.0) {
+        match Registers::of(tracee) {
             Err(Errno::ESRCH) if libc::WIFSTOPPED(sys::wait_for(tracee.0)?) => {}
             result => return result,
         }

@@ -7,7 +7,6 @@ use std::path::Path;
 
 use nix::Result;
 use nix::fcntl::OFlag;
-use nix::libc::*;
 use nix::sys::ptrace;
 
 use super::Kernel;
@@ -16,6 +15,7 @@ use super::disk::position;
 use super::syscalls::recorded::{WATCHED, is_pure, is_unrecordable};
 use super::thread::{Action, Syscall};
 use crate::identity::Identity;
+use crate::linux::arch::libc::*;
 use crate::linux::inputs::{Inputs, Query, WHOLE_FILE};
 use crate::linux::loader::MARK;
 use crate::linux::mappings::regions;

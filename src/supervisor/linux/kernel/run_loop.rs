@@ -171,7 +171,7 @@ impl Kernel {
         }
         let has_waited = call.deadline.is_some() || matches!(action, Ok(Action::Wait(_)));
         if has_waited || call.may_wake() && action.is_ok() {
-            self.thread(call.thread)?.handover = Handover { next: call.registers.rip, has_waited };
+            self.thread(call.thread)?.handover = Handover { next: call.registers.pc(), has_waited };
         }
         match action.unwrap_or_else(|error| Action::Return(-(error as i64))) {
             Action::Pass => return Ok(true),

@@ -11,7 +11,7 @@ use super::thread::{Event, Id, Polling, Priority, Thread, Wait};
 use crate::Rules;
 use crate::linux::clock::Clock;
 use crate::linux::shim::{FastPathBudget, Served};
-use crate::linux::sys::BRIEF_WAIT;
+use crate::linux::vdso_layout::BRIEF_WAIT;
 use crate::time::{MICROSECOND, MILLISECOND, Time};
 
 /// Under [`Rules::V1`], the next thread is drawn anew after one in `PREEMPTION_ODDS` emulated

@@ -3,14 +3,15 @@
 //! The tracer sends a real signal while its target is stopped, so it arrives at a definite point:
 //! when that thread next runs. Masks, handlers and the restarting of calls are left to Linux.
 
+use nix::Result;
 use nix::errno::Errno;
 use nix::sys::ptrace;
-use nix::{Result, libc};
 use zerocopy::FromZeros;
 
 use super::Kernel;
 use super::thread::{Action, Event, Id, Syscall, Thread, Wait};
 use crate::linux::abi::{Siginfo, SiginfoHead};
+use crate::linux::arch::libc;
 use crate::linux::clock::Deadline;
 use crate::linux::tracee::{ProcFile, Tracee};
 use crate::linux::{source_coverage, sys};
@@ -230,11 +231,9 @@ impl Kernel {
             ) => ERESTARTSYS,
             _ => ERESTARTNOHAND,
         };
-        // With a signal pending, these return at once, and Linux restores the mask afterwards.
-        match wait.mask {
-            0 => call.execute(libc::SYS_pause, &[])?,
-            mask => call.execute(libc::SYS_rt_sigsuspend, &[mask, 8])?,
-        };
+        // With a signal pending, this returns at once, and Linux restores the mask afterwards. It
+        // ignores its first argument, with which Linux may restart the thread's own call.
+        call.execute(libc::SYS_ppoll, &[call.registers.arguments()[0], 0, 0, wait.mask, 8])?;
         call.finish(result)
     }
 

@@ -3,12 +3,12 @@
 
 use std::rc::Rc;
 
+use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::poll::PollFlags;
 use nix::sys::uio::{pread, pwrite};
 use nix::unistd::{Whence, lseek, read, write};
-use nix::{Result, libc};
 
 use super::descriptors::File;
 use super::files::CHUNK;
@@ -17,6 +17,7 @@ use super::signals::SignalInfo;
 use super::thread::{Action, Event, Syscall};
 use super::{Kernel, real_proc};
 use crate::disk::{Edit, path_of};
+use crate::linux::arch::libc;
 
 /// The source or the destination of a transfer.
 struct End {

@@ -1,11 +1,11 @@
 //! Runs one thread from one trapped system call to the next, and handles its other stops.
 
-use nix::sys::ptrace;
 use nix::{Result, libc};
 
 use super::breakpoint_stops::AfterBreakpoint;
 use super::thread::{Event, Id, Priority, Syscall, Thread, Wait};
 use super::{Kernel, syscalls};
+use crate::linux::arch::{BREAKPOINT_CODE, Registers};
 use crate::linux::displaced::Displaced;
 use crate::linux::spin::{self, Probe, Reach, Repetitions};
 use crate::linux::sys;
@@ -38,7 +38,7 @@ enum Next {
 struct SinceSyscall {
     /// How many times the watchdog has interrupted the thread.
     interruptions: usize,
-    /// How many instructions were emulated for the thread, such as `rdtsc`.
+    /// How many instructions were emulated for the thread, such as reads of the counter.
     emulated_instructions: u32,
     /// Whether the watchdog's `SIGSTOP` may still be pending.
     is_signal_pending: bool,
@@ -128,13 +128,13 @@ impl Kernel {
     fn at_stop(&mut self, id: Id, status: i32, since_syscall: &mut SinceSyscall) -> Result<Next> {
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
         if status >> 16 == libc::PTRACE_EVENT_SECCOMP {
-            let registers = ptrace::getregs(tracee.0)?;
+            let registers = Registers::of(tracee)?;
             // The signal must not interrupt the call, so the thread takes it first.
             if std::mem::take(&mut since_syscall.is_signal_pending) {
                 return tracee.rewind_call(registers).map(|()| Next::Resume(0));
             }
             // A guarded or watched call is unobserved, too.
-            if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
+            if !syscalls::is_unobserved(registers.call(), self.rules) {
                 self.clock.tick();
                 self.pending.note_call();
                 self.leave_loops(id)?;
@@ -167,7 +167,7 @@ impl Kernel {
     fn at_signal(&mut self, id: Id, signal: i32, since_syscall: &mut SinceSyscall) -> Result<Next> {
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
         self.busy_loops.end_probe();
-        let is_trap = signal == libc::SIGTRAP && tracee.is_signal_from_kernel()?;
+        let is_trap = signal == libc::SIGTRAP && tracee.signal_code()? == BREAKPOINT_CODE;
         if let Some(displaced) = since_syscall.displaced.filter(|_| !is_trap)
             && let Some(registers) = displaced.own_registers(tracee)?
         {
@@ -175,7 +175,7 @@ impl Kernel {
             if signal == libc::SIGSTOP {
                 return Ok(Next::Resume(0));
             }
-            ptrace::setregs(tracee.0, registers)?;
+            registers.store(tracee)?;
         }
         Ok(match signal {
             libc::SIGSTOP if self.children.shared_state.is_over_cpu_limit() => {
@@ -199,9 +199,7 @@ impl Kernel {
                     AfterBreakpoint::Stopped(status) => Next::Stopped(status),
                 }
             }
-            libc::SIGSEGV
-                if tracee.is_signal_from_kernel()? && self.emulate_instruction(tracee)? =>
-            {
+            _ if self.emulate_instruction(id, signal)? => {
                 self.restore_segv_handler(tracee, process)?;
                 since_syscall.emulated_instructions += 1;
                 if since_syscall.emulated_instructions < EMULATED_INSTRUCTIONS_MAX {

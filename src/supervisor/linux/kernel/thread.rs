@@ -2,19 +2,18 @@
 
 use std::rc::Rc;
 
-use nix::libc::user_regs_struct;
 use nix::poll::PollFlags;
-use nix::sys::ptrace;
 use nix::{Result, libc};
 
 use super::descriptors::File;
 use crate::linux::affinity::Placement;
+use crate::linux::arch::{NO_CALL, Registers};
 use crate::linux::breakpoints;
 use crate::linux::clock::{Clock, Deadline};
 use crate::linux::coverage::Handover;
 use crate::linux::spin::Spin;
 use crate::linux::sys;
-use crate::linux::tracee::{Tracee, with_arguments};
+use crate::linux::tracee::Tracee;
 use crate::network::SocketId;
 use crate::point::Point;
 use crate::time::Time;
@@ -163,7 +162,7 @@ pub(super) struct Syscall {
     pub process: Id,
     pub tracee: Tracee,
     /// The thread's registers at the entry into the call.
-    pub registers: user_regs_struct,
+    pub registers: Registers,
     pub began: Time,
     /// The deadline of the call's last wait; `None` if it has not waited.
     pub deadline: Option<Deadline>,
@@ -181,12 +180,11 @@ pub(super) struct Syscall {
 
 impl Syscall {
     pub fn number(&self) -> i64 {
-        self.registers.orig_rax as i64
+        self.registers.call()
     }
 
     pub fn arguments(&self) -> [u64; 6] {
-        let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
-        self.replaced_arguments.unwrap_or([rdi, rsi, rdx, r10, r8, r9])
+        self.replaced_arguments.unwrap_or(self.registers.arguments())
     }
 
     /// Whether this is one of the usual calls by which a thread wakes or starts another one.
@@ -217,24 +215,22 @@ impl Syscall {
     /// Lets Linux run the call with its replaced arguments.
     pub fn pass_replaced(&self) -> Result<Action> {
         if matches!(self.number(), libc::SYS_execve | libc::SYS_execveat) {
-            let registers = with_arguments(self.registers, &self.arguments());
-            return ptrace::setregs(self.tracee.0, registers).map(|()| Action::Pass);
+            let registers = self.registers.with_arguments(&self.arguments());
+            return registers.store(self.tracee).map(|()| Action::Pass);
         }
         self.execute(self.number(), &[]).map(Action::Executed)
     }
 
     /// Makes Linux skip the call, and the thread see `result` as its return value.
     pub fn answer(&self, result: i64) -> Result<()> {
-        let skipped = user_regs_struct { orig_rax: u64::MAX, rax: result as u64, ..self.registers };
-        ptrace::setregs(self.tracee.0, skipped)
+        self.registers.with_call(NO_CALL).with_result(result).store(self.tracee)
     }
 
     /// Lets Linux run the system call `number` in the place of this one, and returns its result.
     /// `arguments` replace the first arguments. The call must not block.
     pub fn execute(&self, number: i64, arguments: &[u64]) -> Result<i64> {
-        let registers =
-            with_arguments(with_arguments(self.registers, &self.arguments()), arguments);
-        ptrace::setregs(self.tracee.0, user_regs_struct { orig_rax: number as u64, ..registers })?;
+        let registers = self.registers.with_arguments(&self.arguments());
+        registers.with_arguments(arguments).with_call(number).store(self.tracee)?;
         self.tracee.run_to_call_boundary()
     }
 
@@ -243,9 +239,8 @@ impl Syscall {
     pub fn execute_another(&self, number: i64, arguments: &[u64]) -> Result<i64> {
         // The thread returns to user mode on the way, where it must not take a pending signal.
         let mask = sys::swap_signal_mask(self.tracee.0, u64::MAX)?;
-        let registers = with_arguments(self.registers, arguments);
-        self.tracee.rewind_call(user_regs_struct { orig_rax: number as u64, ..registers })?;
-        let result = breakpoints::suspended_at_call(self.tracee, self.registers.rip, || {
+        self.tracee.rewind_call(self.registers.with_arguments(arguments).with_call(number))?;
+        let result = breakpoints::suspended_at_call(self.tracee, self.registers.pc(), || {
             self.tracee.run_to_call_boundary()?;
             self.tracee.run_to_call_boundary()
         })?;
@@ -255,7 +250,7 @@ impl Syscall {
     /// Restores the registers after `execute`, with `result` as the return value, so that Linux can
     /// also restart the call.
     pub fn finish(&self, result: i64) -> Result<()> {
-        ptrace::setregs(self.tracee.0, user_regs_struct { rax: result as u64, ..self.registers })
+        self.registers.with_result(result).store(self.tracee)
     }
 }
 

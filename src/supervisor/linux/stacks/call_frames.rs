@@ -5,6 +5,7 @@ use gimli::{
 };
 
 use super::sections::{Reader, Sections};
+use crate::linux::arch::frames::VENDOR;
 
 /// How the registers of a function's caller are found, at one instruction.
 pub enum Rule {
@@ -57,9 +58,13 @@ pub struct CallFrames<'a> {
 impl<'a> CallFrames<'a> {
     pub fn new(sections: &'a Sections) -> Self {
         let bases = BaseAddresses::default().set_eh_frame(sections.address(".eh_frame"));
+        let mut eh_frame = EhFrame::from(sections.reader(".eh_frame"));
+        let mut debug_frame = DebugFrame::from(sections.reader(".debug_frame"));
+        eh_frame.set_vendor(VENDOR);
+        debug_frame.set_vendor(VENDOR);
         Self {
-            eh_frame: Table::new(sections.reader(".eh_frame").into(), bases.clone()),
-            debug_frame: Table::new(sections.reader(".debug_frame").into(), bases),
+            eh_frame: Table::new(eh_frame, bases.clone()),
+            debug_frame: Table::new(debug_frame, bases),
         }
     }
 

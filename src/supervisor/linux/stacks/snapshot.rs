@@ -1,22 +1,19 @@
 //! A copy of all that the unwinding of a stopped thread needs.
 
-use nix::libc::user_regs_struct;
-use nix::sys::ptrace;
-
+use crate::linux::arch::Registers;
+use crate::linux::arch::frames::RED_ZONE;
 use crate::linux::mappings::{Region, regions};
 use crate::linux::tracee::Tracee;
 
 /// The most bytes of a stack that are copied. The frames beyond them are lost.
 const BYTES_MAX: u64 = 512 << 10;
-/// The bytes below the stack pointer that stay intact. An epilogue's rules still refer to them.
-const RED_ZONE: u64 = 128;
 
 /// The registers, the stack memory and the mapped code of a thread at one moment.
 pub struct Snapshot {
     pub thread: u32,
     pub name: String,
     /// The thread's registers; `None` if the thread has been killed.
-    pub(super) registers: Option<user_regs_struct>,
+    pub(super) registers: Option<Registers>,
     /// The address of `memory`.
     start: u64,
     memory: Vec<u8>,
@@ -30,10 +27,11 @@ impl Snapshot {
     /// Copies the state of `tracee`, which has the number `thread`. This changes nothing in it.
     pub(in crate::linux) fn take(tracee: Tracee, thread: u32, vdso: u64) -> Self {
         let name = String::from_utf8_lossy(&tracee.read_proc("comm")).trim_end().to_owned();
-        let (registers, mut regions) = (ptrace::getregs(tracee.0).ok(), regions(tracee));
-        let pointer = registers.map_or(0, |registers| registers.rsp);
+        let (registers, mut regions) = (Registers::of(tracee).ok(), regions(tracee));
+        let pointer = registers.map_or(0, |registers| registers.sp());
         let stack = regions.iter().map(|it| it.addresses.clone()).find(|it| it.contains(&pointer));
         let stack = stack.unwrap_or(pointer..pointer);
+        // The rules of an epilogue still refer to the bytes below the stack pointer.
         let start = stack.start.max(pointer.saturating_sub(RED_ZONE));
         let length = (stack.end - start).min(BYTES_MAX);
         let memory = tracee.read(start, length as usize).unwrap_or_default();
@@ -57,6 +55,10 @@ impl Snapshot {
 
     pub(super) fn is_in_vdso(&self, address: u64) -> bool {
         self.code_at(address).is_some_and(|region| region.addresses.contains(&self.vdso))
+    }
+
+    pub(super) fn is_in_vdso_of_kernel(&self, address: u64) -> bool {
+        self.code_at(address).is_some_and(|region| region.name == "[vdso]")
     }
 
     /// The paths of the executable and of the libraries.

@@ -1,43 +1,38 @@
 //! Walks a stack by call frame information, or else by frame pointers.
 
-use gimli::{CfaRule, Register, RegisterRule, UnwindTableRow, X86_64};
-use nix::libc::{self, user_regs_struct};
+use gimli::{CfaRule, Register, RegisterRule, UnwindTableRow};
 
 use super::call_frames::Rule;
 use super::snapshot::Snapshot;
+use crate::linux::arch::frames::{
+    self, FRAME_POINTER, Frame, PROGRAM_COUNTER, RETURN_ADDRESS, STACK_POINTER,
+};
 
 const FRAMES_MAX: usize = 256;
 const WORD: u64 = 8;
 /// The most words that the vDSO or a stub of the linker has on the stack, with its return address.
 const STUB_WORDS: u64 = 5;
 
-const RBP: usize = X86_64::RBP.0 as usize;
-const RSP: usize = X86_64::RSP.0 as usize;
-const RIP: usize = X86_64::RA.0 as usize;
-
-/// The registers of a frame as far as they are known, by DWARF's numbers.
-type Registers = [Option<u64>; RIP + 1];
-
-fn numbered(registers: user_regs_struct) -> Registers {
-    let user_regs_struct { rax, rdx, rcx, rbx, rsi, rdi, rbp, rsp, rip, .. } = registers;
-    let user_regs_struct { r8, r9, r10, r11, r12, r13, r14, r15, .. } = registers;
-    [rax, rdx, rcx, rbx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15, rip].map(Some)
-}
+const FP: usize = FRAME_POINTER.0 as usize;
+const SP: usize = STACK_POINTER.0 as usize;
+const RA: usize = RETURN_ADDRESS.0 as usize;
+const PC: usize = PROGRAM_COUNTER;
+const UNKNOWN: Frame = [None; PC + 1];
 
 /// The caller's registers, by a row of call frame information.
-fn by_row(snapshot: &Snapshot, own: Registers, row: &UnwindTableRow<usize>) -> Option<Registers> {
+fn by_row(snapshot: &Snapshot, own: Frame, row: &UnwindTableRow<usize>) -> Option<Frame> {
     let value = |register: Register| *own.get(usize::from(register.0))?;
     let &CfaRule::RegisterAndOffset { register, offset } = row.cfa() else {
         // Expressions describe functions that realign their stack, and the linker's stubs.
-        return match row.register(X86_64::RBP) {
+        return match row.register(FRAME_POINTER) {
             Some(_) => by_frame_pointer(snapshot, own),
-            None => by_scanning(snapshot, own),
+            None => of_stub(snapshot, own),
         };
     };
     let frame = value(register)?.wrapping_add_signed(offset);
     let mut caller = own;
-    (caller[RSP], caller[RIP]) = (Some(frame), None);
-    for (register, rule) in row.registers().filter(|(register, _)| *register <= X86_64::RA) {
+    (caller[SP], caller[RA]) = (Some(frame), frames::link(&own));
+    for (register, rule) in row.registers().filter(|(register, _)| *register <= RETURN_ADDRESS) {
         caller[usize::from(register.0)] = match *rule {
             RegisterRule::Offset(offset) => snapshot.word(frame.wrapping_add_signed(offset)),
             RegisterRule::ValOffset(offset) => Some(frame.wrapping_add_signed(offset)),
@@ -46,62 +41,65 @@ fn by_row(snapshot: &Snapshot, own: Registers, row: &UnwindTableRow<usize>) -> O
             _ => None,
         };
     }
+    caller[PC] = caller[RA].take();
     Some(caller)
 }
 
-/// The caller's registers, if `rbp` points to its saved value and to the return address.
-fn by_frame_pointer(snapshot: &Snapshot, own: Registers) -> Option<Registers> {
-    let (frame, mut caller) = (own[RBP].filter(|_| own[RBP] >= own[RSP])?, Registers::default());
-    caller[RBP] = Some(snapshot.word(frame)?);
-    (caller[RIP], caller[RSP]) = (snapshot.word(frame + WORD), Some(frame + 2 * WORD));
+/// The caller's registers, if the frame pointer points to its saved value and to the return address.
+fn by_frame_pointer(snapshot: &Snapshot, own: Frame) -> Option<Frame> {
+    let (frame, mut caller) = (own[FP].filter(|_| own[FP] >= own[SP])?, UNKNOWN);
+    caller[FP] = Some(snapshot.word(frame)?);
+    (caller[PC], caller[SP]) = (snapshot.word(frame + WORD), Some(frame + 2 * WORD));
     Some(caller)
 }
 
-/// The caller's registers, for code that saves none and has only a few words on the stack.
-fn by_scanning(snapshot: &Snapshot, own: Registers) -> Option<Registers> {
-    let (top, mut caller) = (own[RSP]?, own);
+/// The caller's registers, for code that saves none and has at most a few words on the stack.
+fn of_stub(snapshot: &Snapshot, own: Frame) -> Option<Frame> {
+    let (top, mut caller) = (own[SP]?, own);
+    if frames::link(&own).is_some() {
+        caller[PC] = caller[RA].take();
+        return Some(caller);
+    }
     let is_return = |address| snapshot.is_code(address) && !snapshot.is_in_vdso(address);
     let mut slots = (0..STUB_WORDS).map(|index| top.wrapping_add(index * WORD));
     let slot = slots.find(|slot| snapshot.word(*slot).is_some_and(is_return))?;
-    (caller[RIP], caller[RSP]) = (snapshot.word(slot), Some(slot + WORD));
+    (caller[PC], caller[SP]) = (snapshot.word(slot), Some(slot + WORD));
     Some(caller)
 }
 
 /// The registers of the code that a signal has interrupted, from the `ucontext_t` on the stack.
-fn by_signal_frame(snapshot: &Snapshot, own: Registers) -> Option<Registers> {
-    use libc::{REG_R8, REG_R9, REG_R10, REG_R11, REG_R12, REG_R13, REG_R14, REG_R15};
-    use libc::{REG_RAX, REG_RBP, REG_RBX, REG_RCX, REG_RDI, REG_RDX, REG_RIP, REG_RSI, REG_RSP};
-    let saved = own[RSP]?.wrapping_add(std::mem::offset_of!(libc::ucontext_t, uc_mcontext) as u64);
-    let indices = [
-        REG_RAX, REG_RDX, REG_RCX, REG_RBX, REG_RSI, REG_RDI, REG_RBP, REG_RSP, REG_R8, REG_R9,
-        REG_R10, REG_R11, REG_R12, REG_R13, REG_R14, REG_R15, REG_RIP,
-    ];
-    Some(indices.map(|index| snapshot.word(saved.wrapping_add(index as u64 * WORD))))
+fn by_signal_frame(snapshot: &Snapshot, own: Frame) -> Option<Frame> {
+    let top = own[SP]?;
+    Some(frames::offsets_in_signal_frame().map(|offset| snapshot.word(top.wrapping_add(offset))))
 }
 
 /// An address within the current instruction of each frame, the innermost first. The vDSO's frames
 /// are left out. The shim has none, since it returns to the program for a call that may wait.
 pub fn addresses(snapshot: &Snapshot, rule_at: &dyn Fn(u64) -> Option<Rule>) -> Vec<u64> {
     let mut addresses = Vec::new();
-    let mut next = snapshot.registers.map(numbered);
-    // In a call or a system call, `rip` may be in the next line already, or in the next function.
-    let mut is_in_call = snapshot.registers.is_some_and(|it| it.orig_rax.cast_signed() >= 0);
+    let mut next = snapshot.registers.map(frames::innermost);
+    // After a call or a system call, the next instruction may be of another line or function.
+    let mut is_in_call = snapshot.registers.is_some_and(|it| it.call() >= 0);
     while let Some(own) = next.filter(|_| addresses.len() < FRAMES_MAX)
-        && let Some(address) = own[RIP].map(|rip| rip.wrapping_sub(is_in_call.into()))
+        && let Some(address) = own[PC].map(|pc| pc.wrapping_sub(is_in_call.into()))
         && snapshot.is_code(address)
     {
         is_in_call = true;
         if snapshot.is_in_vdso(address) {
-            next = by_scanning(snapshot, own);
+            next = of_stub(snapshot, own);
             continue;
         }
         addresses.push(address);
-        next = match rule_at(address) {
+        let is_trampoline =
+            frames::SIGNALS_RETURN_TO_VDSO && snapshot.is_in_vdso_of_kernel(address);
+        let is_of_file = snapshot.position_in_file(address).is_some();
+        next = match rule_at(address).or(is_trampoline.then_some(Rule::SignalFrame)) {
             Some(Rule::Row(row)) => by_row(snapshot, own, &row),
             Some(Rule::SignalFrame) => {
                 is_in_call = false;
                 by_signal_frame(snapshot, own)
             }
+            None if is_of_file && frames::link(&own).is_some() => of_stub(snapshot, own),
             None => by_frame_pointer(snapshot, own),
         };
     }

@@ -1,9 +1,9 @@
 //! Runs a command under the default restrictions of a container: `confine ENGINE COMMAND`.
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 mod profile;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(supervised)]
 fn main() -> Result<(), String> {
     use std::os::unix::process::CommandExt;
 
@@ -20,7 +20,7 @@ fn main() -> Result<(), String> {
     Err(format!("{program}: {}", std::process::Command::new(program).args(arguments).exec()))
 }
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(supervised))]
 fn main() -> Result<(), String> {
     Err("this command needs Linux on x86-64".to_owned())
 }

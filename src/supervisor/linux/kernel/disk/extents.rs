@@ -3,11 +3,11 @@
 use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
-use nix::libc::*;
 use zerocopy::IntoBytes;
 
 use super::{synced_mapping, writes};
 use crate::disk::PAGE;
+use crate::linux::arch::libc::*;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::{Descriptors, File};
 use crate::linux::kernel::thread::Syscall;

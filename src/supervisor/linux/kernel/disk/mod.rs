@@ -15,7 +15,6 @@ use std::fs;
 use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
-use nix::libc::*;
 use rand_chacha::rand_core::Rng;
 
 use super::Kernel;
@@ -23,6 +22,7 @@ use super::jitter::Jitter;
 use super::thread::{Action, Event, Syscall, Wait};
 use crate::Rules;
 use crate::disk::{Identity, Recorder, Scope, path_of};
+use crate::linux::arch::libc::*;
 use crate::time::{MICROSECOND, Time};
 pub(super) use errors::errno_of;
 pub(super) use extents::{extent, length_of_copy};

@@ -5,9 +5,9 @@ use std::{fs, io};
 
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::*;
 
 use crate::disk::{Edit, Recorder, path_of};
+use crate::linux::arch::libc::*;
 use crate::linux::kernel::descriptors::Descriptors;
 use crate::linux::kernel::path_requests::{
     LINKS_MAX, Request, WORKING_DIRECTORY, followed, path, request,

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::*;
 
 use super::is_generated;
+use crate::linux::arch::libc::*;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, LINKS_MAX, own_link};
 use crate::linux::kernel::thread::Syscall;

@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use nix::libc::{CLOCK_BOOTTIME, CLOCK_PROCESS_CPUTIME_ID, CLOCK_REALTIME};
 
+use crate::linux::arch;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::machine::MEMORY;
 use crate::linux::kernel::network::{Device, SocketRow};
@@ -85,7 +86,7 @@ pub(super) const MACHINE_FILES: &[(&str, Content)] = &[
     ("/sys/class/net/lo/ifindex", Fixed("1\n")),
     ("/sys/class/net/lo/mtu", Fixed("65536\n")),
     ("/sys/class/net/lo/operstate", Fixed("unknown\n")),
-    ("/sys/devices/system/clocksource/clocksource0/current_clocksource", Fixed("kvm-clock\n")),
+    ("/sys/devices/system/clocksource/clocksource0/current_clocksource", Fixed(arch::CLOCK_SOURCE)),
     ("/sys/devices/system/cpu/cpu0/topology/core_id", Fixed("0\n")),
     ("/sys/devices/system/cpu/cpu0/topology/physical_package_id", Fixed("0\n")),
     ("/sys/devices/system/cpu/cpu0/topology/thread_siblings_list", Fixed("0\n")),
@@ -110,24 +111,18 @@ pub(super) fn processor_list(kernel: &mut Kernel) -> String {
 
 /// The processors have the host's model and features, by which programs choose their code.
 fn cpuinfo(kernel: &mut Kernel) -> String {
-    const COPIED: [&str; 6] =
-        ["vendor_id", "cpu family", "model", "model name", "stepping", "flags"];
     let host = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let mut model = String::new();
     for (name, value) in host.lines().map_while(|line| line.split_once(':')) {
-        let words = value.split_whitespace().filter(|word| !["rdrand", "rdseed"].contains(word));
-        if COPIED.contains(&name.trim()) {
+        let words =
+            value.split_whitespace().filter(|word| arch::is_shown_feature(name.trim(), word));
+        if arch::MODEL_FIELDS.contains(&name.trim()) {
             let _ = writeln!(model, "{name}: {}", Vec::from_iter(words).join(" "));
         }
     }
     let count = kernel.processors;
-    let processor = |index| {
-        format!(
-            "processor\t: {index}\n{model}cpu MHz\t\t: 1000.000\ncache size\t: 1024 KB\n\
-             physical id\t: 0\nsiblings\t: {count}\ncore id\t\t: {index}\ncpu cores\t: {count}\n\
-             bogomips\t: 2000.00\ncache_alignment\t: 64\n\n"
-        )
-    };
+    let processor =
+        |index| format!("processor\t: {index}\n{model}{}\n", arch::topology_fields(index, count));
     (0..count).map(processor).collect()
 }
 

@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use nix::Result;
-use nix::libc::*;
 use nix::sys::stat::makedev;
 
 use crate::identity::Identity;
-use crate::linux::abi::{Stat, Statfs, Statx, Timespec};
+use crate::linux::abi::{Statfs, Statx, Timespec};
+use crate::linux::arch::libc::*;
+use crate::linux::arch::{LinkCount, Stat};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{WORKING_DIRECTORY, path};
 use crate::linux::kernel::thread::{Action, Syscall};
@@ -113,13 +114,14 @@ impl Kernel {
         checked(call.execute(call.number(), &[])?)?;
         let real: Stat = call.tracee.read_value(address)?;
         let file = Identity(real.dev, real.ino);
-        let status = self.status(file, real.mode, [real.nlink, real.size], real.mtime);
+        let status =
+            self.status(file, real.mode, [LinkCount::into(real.nlink), real.size], real.mtime);
         let mut shown = Stat {
             dev: makedev(DEVICE[0].into(), DEVICE[1].into()),
             ino: status.number,
-            nlink: status.links,
+            nlink: status.links as LinkCount,
             size: status.size,
-            blksize: BLOCK,
+            blksize: BLOCK as u32,
             blocks: status.sectors(),
             atime: timespec(status.times.accessed),
             mtime: timespec(status.times.modified),

@@ -25,14 +25,14 @@ use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::*;
 
 use super::Kernel;
 use super::path_requests::{Access, own_link};
 use super::thread::{Action, Syscall};
-use crate::linux::shared::Shared;
+use crate::linux::arch::libc::*;
 use crate::linux::tracee::{Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
+use crate::linux::vdso_layout::SHARED_SIZE;
 use crate::namespace::{Namespace, PrivateFiles};
 pub(super) use machine_files::{random_uuid, uptime};
 
@@ -111,7 +111,7 @@ impl Kernel {
     pub(super) fn lend(&self, call: &Syscall, slot: usize, bytes: &[u8]) -> Result<u64> {
         // The shim's log is there, and is empty while a call is handled, unless that is guarded.
         let shared = self.processes[&call.process].image.shims.first().ok_or(Errno::ENOSYS)?;
-        let address = shared + (Shared::SIZE - (slot + 1) * PATH_SIZE) as u64;
+        let address = shared + (SHARED_SIZE - (slot + 1) * PATH_SIZE) as u64;
         if bytes.len() > PATH_SIZE {
             return Err(Errno::ENAMETOOLONG);
         }

@@ -16,12 +16,12 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use nix::errno::Errno;
-use nix::libc::{SYS_fchmodat2, SYS_fchownat};
 
 use super::joined;
 use super::metadata::times_of_host_file;
 use crate::identity::Identity;
 use crate::linux::abi::Timespec;
+use crate::linux::arch::libc::{SYS_fchmodat2, SYS_fchownat};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::{Action, Syscall};

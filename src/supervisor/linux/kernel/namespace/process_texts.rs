@@ -12,7 +12,7 @@ use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Id, Thread};
 use crate::linux::mappings::{Region, regions};
-use crate::linux::sys::PAGE;
+use crate::linux::sys::page_size;
 use crate::linux::tracee::ProcFile;
 
 /// The pages that each process seems to have in memory. The real number differs between runs.
@@ -53,7 +53,7 @@ fn real_text(kernel: &Kernel, thread: Id, name: &str) -> String {
 
 /// The pages of address space that the process of `thread` has mapped.
 fn size(kernel: &Kernel, thread: Id) -> u64 {
-    kernel.mapped_bytes(thread) / PAGE as u64
+    kernel.mapped_bytes(thread) / page_size()
 }
 
 /// The letter for the state of `thread`: it sleeps, or else it runs.
@@ -104,7 +104,7 @@ fn status(kernel: &mut Kernel, thread: Id) -> String {
     let mut text: String = real.lines().filter(is_copied).map(shown).collect();
     let (id, processors) = (kernel.threads[&thread].process, processor_list(kernel));
     let (parent, threads) = (kernel.processes[&id].parent, kernel.threads_of(id).count());
-    let (state, resident) = (state(kernel, thread), RESIDENT_PAGES * PAGE as u64 / 1024);
+    let (state, resident) = (state(kernel, thread), RESIDENT_PAGES * page_size() / 1024);
     let _ = write!(
         text,
         "State:\t{state}\nTgid:\t{id}\nPid:\t{thread}\nPPid:\t{parent}\nTracerPid:\t0\n\

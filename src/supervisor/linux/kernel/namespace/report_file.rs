@@ -8,8 +8,8 @@ use std::path::Path;
 
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::*;
 
+use crate::linux::arch::libc::*;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Action, Syscall};
 

@@ -13,10 +13,10 @@ use std::path::{Component, Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
-use nix::libc::*;
 
 use super::links::follows_last_link;
 use super::{is_generated, joined};
+use crate::linux::arch::libc::*;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, own_link, real_path};
 use crate::linux::kernel::thread::Syscall;

@@ -49,10 +49,10 @@ impl Kernel {
         single.replace_argument(1, entry);
         single.replace_argument(2, flags as u64);
         let action = if batch.number() == libc::SYS_sendmmsg {
-            single.registers.orig_rax = libc::SYS_sendmsg as u64;
+            single.registers = single.registers.with_call(libc::SYS_sendmsg);
             self.send_to_socket(&mut single, socket)?
         } else {
-            single.registers.orig_rax = libc::SYS_recvmsg as u64;
+            single.registers = single.registers.with_call(libc::SYS_recvmsg);
             self.receive_from_socket(&mut single, socket)?
         };
         let length_field = entry + offset_of!(Mmsghdr, len) as u64;

@@ -9,6 +9,7 @@ use super::table::Handle;
 use crate::Rules;
 use crate::identity::Identity;
 use crate::linux::abi::SockaddrNl;
+use crate::linux::arch::epoll_event;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::open_descriptors;
 use crate::linux::kernel::thread::{Action, Event, Position, Syscall};
@@ -247,7 +248,7 @@ fn interests_in(tracee: Tracee, fd: u32, inode: u64) -> Vec<(u64, Vec<u8>)> {
         let (events, data) =
             (u32::from_str_radix(events, 16).ok()?, u64::from_str_radix(data, 16).ok()?);
         (target.parse() == Ok(fd) && file == format!("ino:{inode:x}"))
-            .then(|| [&events.to_le_bytes()[..], &data.to_le_bytes()].concat())
+            .then(|| epoll_event(events, data))
     };
     let interest = |epoll: i32| {
         let info = ProcFile::read(tracee.0, &format!("fdinfo/{epoll}")).into_text();

@@ -5,6 +5,7 @@ use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule}
 
 use crate::Rules;
 use crate::devices::Devices;
+use crate::linux::arch::number_of_call;
 use crate::linux::kernel::disk::CLONES;
 use crate::linux::kernel::locks::NEVER_WAITS;
 
@@ -97,6 +98,8 @@ impl Filter {
     /// `devices`; `None` if every call stops.
     pub fn conditions(&self, rules: Rules, devices: &Devices) -> Option<&[Condition]> {
         let is_server = rules == Rules::V3 || rules > Rules::V3 && devices.interface.is_some();
+        // Without `epoll_wait`, an event loop that polls would make no trapped call.
+        let is_server = is_server && number_of_call("epoll_wait").is_some();
         match self {
             Filter::AnyOf(conditions) => Some(conditions),
             Filter::ForServers(condition) if is_server => Some(std::slice::from_ref(condition)),

@@ -7,14 +7,17 @@ pub(super) mod recorded;
 mod row;
 mod table;
 
+use std::sync::LazyLock;
+
 use nix::errno::Errno;
-use nix::libc;
 
 use super::Kernel;
 use super::disk::DiskCall;
 use super::thread::{Action, Syscall};
 use crate::Rules;
 use crate::devices::Devices;
+use crate::linux::arch::libc;
+use crate::linux::arch::number_of_call;
 use crate::linux::seccomp::Trapped;
 use filters::Filter;
 pub(super) use filters::{has as argument_has, is as argument_is};
@@ -22,19 +25,34 @@ use notes::Note;
 use row::{Row, Treatment};
 use table::TABLE;
 
-/// The bound below which all system calls of x86-64 have their numbers. The numbers of x32's own
-/// calls begin here.
-const NUMBERS_END: i64 = 512;
+/// The bound below which all system calls have their numbers.
+const NUMBERS_END: usize = 512;
 
 /// The row for any number that the table lacks, which a newer Linux may have given to a call.
-static UNKNOWN: Row = Row { note: Note::Unknown, ..row::unsupported(-1, "unknown") };
+static UNKNOWN: Row = Row { note: Note::Unknown, ..row::unsupported("unknown") };
 
 /// The number of further system calls after which a program is taken to have fallen back from a
 /// refused one.
 const CALLS_AFTER_REFUSAL: u32 = 200;
 
+/// The row for each number below `NUMBERS_END`.
+static BY_NUMBER: LazyLock<Vec<&Row>> = LazyLock::new(|| {
+    let mut rows = vec![&UNKNOWN; NUMBERS_END];
+    for row in TABLE {
+        if let Some(number) = number_of_call(row.name) {
+            rows[number as usize] = row;
+        }
+    }
+    rows
+});
+
 fn row_of(number: i64) -> &'static Row {
-    TABLE.binary_search_by_key(&number, |row| row.number).map_or(&UNKNOWN, |index| &TABLE[index])
+    BY_NUMBER.get(number as usize).copied().unwrap_or(&UNKNOWN)
+}
+
+/// Each number below `NUMBERS_END`, with its row.
+fn numbered_rows() -> impl Iterator<Item = (i64, &'static Row)> {
+    (0..).zip(BY_NUMBER.iter().copied())
 }
 
 /// A system call that Linux has, and that the supervisor has refused within the last
@@ -96,15 +114,13 @@ pub(super) fn refused_call(call: &Syscall, error: Errno, rules: Rules) -> Option
 
 /// The system calls that stop a thread under the revision `rules` and with `devices`.
 pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
-    let unknown = (0..NUMBERS_END).filter(|number| matches!(row_of(*number).note, Note::Unknown));
-    let mut all = Trapped::from_iter(unknown.map(|number| (number, Vec::new())));
+    let mut all = Trapped::new();
     let has_private_files = devices.namespace.as_ref().is_some_and(|it| it.private.is_some());
     let notes_changes = rules >= Rules::V4 && (has_private_files || devices.outside.is_some());
-    for row in TABLE {
+    for (number, row) in numbered_rows() {
         let (treatment, filter) = row.under(rules);
-        let is_change = |(_, call): &(Filter, DiskCall)| {
-            call.changes_files() || row.number == nix::libc::SYS_mmap
-        };
+        let is_change =
+            |(_, call): &(Filter, DiskCall)| call.changes_files() || number == libc::SYS_mmap;
         let filters = [
             (!matches!(treatment, Treatment::Passed)).then_some(filter),
             devices.interface.as_ref().and(row.network).map(|(filter, _)| filter),
@@ -119,7 +135,7 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
             let each: Option<Vec<_>> =
                 filters.iter().flatten().map(|it| it.conditions(rules, devices)).collect();
             let conditions = each.unwrap_or_default().concat().into_iter();
-            all.insert(row.number, conditions.map(|it| it.seccomp_rule()).collect());
+            all.insert(number, conditions.map(|it| it.seccomp_rule()).collect());
         }
     }
     all

@@ -2,7 +2,8 @@
 
 use std::fmt::Write;
 
-use super::notes::SECTIONS;
+use super::notes::{Note, SECTIONS};
+use super::numbered_rows;
 use super::row::Row;
 use super::table::TABLE;
 
@@ -57,7 +58,8 @@ pub fn page() -> String {
     page
 }
 
-/// The number and the name of each call in the table.
+/// The number and the name of each call in the table that this processor has.
 pub fn numbers() -> Vec<(i64, &'static str)> {
-    TABLE.iter().map(|row| (row.number, row.name)).collect()
+    let known = numbered_rows().filter(|(_, row)| row.note != Note::Unknown);
+    known.map(|(number, row)| (number, row.name)).collect()
 }

@@ -3,13 +3,10 @@
 
 use std::sync::LazyLock;
 
-use nix::libc::*;
-
 use super::filters::{Condition, has, has_none, is};
 use super::notes::Note;
-use super::row::Row;
-use super::row_of;
-use super::table::TABLE;
+use super::{numbered_rows, row_of};
+use crate::linux::arch::libc::*;
 use crate::linux::kernel::thread::Syscall;
 use crate::linux::kernel::user_ids;
 use crate::linux::seccomp::Trapped;
@@ -41,20 +38,21 @@ pub static WATCHED: LazyLock<Trapped> = LazyLock::new(|| {
     // These change one thread in a way that its clone would lack.
     let settings =
         [SYS_prctl, SYS_seccomp, SYS_landlock_restrict_self, SYS_setgroups, SYS_personality];
-    let opaque = TABLE.iter().filter(|row| is_opaque(row)).map(|row| row.number);
+    let opaque = numbered_rows().map(|(number, _)| number).filter(|number| is_opaque(*number));
     for number in opaque.chain(settings).chain(user_ids::SETTERS) {
         all.insert(number, Vec::new());
     }
     all
 });
 
-/// Whether the call of `row` may reach files, or the host, in a way that the tracer can't follow.
-fn is_opaque(row: &Row) -> bool {
+/// Whether the call `number` may reach files, or the host, in a way that the tracer can't follow.
+fn is_opaque(number: i64) -> bool {
     use Note::{Administration, HostObjects, Notifications, OwnRoot, PageFaults};
     use Note::{ProcessDescriptors, RealIds, UntranslatedPaths};
-    matches!(row.note, Administration | HostObjects | Notifications | OwnRoot | PageFaults)
-        || matches!(row.note, ProcessDescriptors | RealIds | UntranslatedPaths)
-        || matches!(row.number, SYS_mincore | SYS_cachestat)
+    let note = row_of(number).note;
+    matches!(note, Administration | HostObjects | Notifications | OwnRoot | PageFaults)
+        || matches!(note, ProcessDescriptors | RealIds | UntranslatedPaths)
+        || matches!(number, SYS_mincore | SYS_cachestat)
 }
 
 /// Whether the trapped `call` may have an input that no query describes, such as a file's holes.
@@ -62,7 +60,7 @@ pub fn is_unrecordable(call: &Syscall) -> bool {
     match call.number() {
         SYS_lseek => true,
         SYS_ioctl => !matches!(call.arguments()[1] as i32 & GROUP, TERMINAL_GROUP | SOCKET_GROUP),
-        number => is_opaque(row_of(number)),
+        number => is_opaque(number),
     }
 }
 

@@ -32,7 +32,6 @@ pub(super) enum Treatment {
 /// A row of the table of system calls, with all that the supervisor does with one call.
 #[derive(Clone, Copy)]
 pub(super) struct Row {
-    pub number: i64,
     pub name: &'static str,
     pub treatment: Treatment,
     /// The arguments with which the call gets its treatment, unless that is `Passed`. With other
@@ -53,30 +52,30 @@ pub(super) struct Row {
     pub disk: Option<(Filter, DiskCall)>,
 }
 
-const fn row(number: i64, name: &'static str, treatment: Treatment, note: Note) -> Row {
+const fn row(name: &'static str, treatment: Treatment, note: Note) -> Row {
     let (filter, earlier) = (Filter::Always, None);
     let (network, namespace, private, disk) = (None, None, None, None);
-    Row { number, name, treatment, filter, earlier, note, network, namespace, private, disk }
+    Row { name, treatment, filter, earlier, note, network, namespace, private, disk }
 }
 
-pub(super) const fn emulated(number: i64, name: &'static str, handler: Handler, note: Note) -> Row {
-    row(number, name, Treatment::Emulated(handler), note)
+pub(super) const fn emulated(name: &'static str, handler: Handler, note: Note) -> Row {
+    row(name, Treatment::Emulated(handler), note)
 }
 
-pub(super) const fn tracked(number: i64, name: &'static str, handler: Handler, note: Note) -> Row {
-    row(number, name, Treatment::Tracked(handler), note)
+pub(super) const fn tracked(name: &'static str, handler: Handler, note: Note) -> Row {
+    row(name, Treatment::Tracked(handler), note)
 }
 
-pub(super) const fn refused(number: i64, name: &'static str, error: Errno, note: Note) -> Row {
-    row(number, name, Treatment::Refused(error), note)
+pub(super) const fn refused(name: &'static str, error: Errno, note: Note) -> Row {
+    row(name, Treatment::Refused(error), note)
 }
 
-pub(super) const fn unsupported(number: i64, name: &'static str) -> Row {
-    row(number, name, Treatment::Unsupported, Note::Unsupported)
+pub(super) const fn unsupported(name: &'static str) -> Row {
+    row(name, Treatment::Unsupported, Note::Unsupported)
 }
 
-pub(super) const fn passed(number: i64, name: &'static str, note: Note) -> Row {
-    row(number, name, Treatment::Passed, note)
+pub(super) const fn passed(name: &'static str, note: Note) -> Row {
+    row(name, Treatment::Passed, note)
 }
 
 impl Row {

@@ -26,8 +26,8 @@ use crate::linux::kernel::Kernel;
 use crate::linux::kernel::processes::Process;
 use crate::linux::kernel::thread::Id;
 use crate::linux::mappings::Region;
-use crate::linux::shared::Shared;
 use crate::linux::tracee::{ProcFile, Tracee};
+use crate::linux::vdso_layout::SHARED_SIZE;
 
 /// The most files that a clone receives: its open files, its shared memory and its directory.
 const RECEIVED_MAX: usize = DESCRIPTORS_MAX + 2;
@@ -127,7 +127,7 @@ impl SavedProcess {
         let pair = [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0, injector.push(&0_u64)?];
         injector.call(SYS_close_range, &[0, LAST_DESCRIPTOR, 0])?;
         injector.call(libc::SYS_socketpair, &pair)?;
-        injector.call(libc::SYS_dup2, &[0, SOCKET])?;
+        injector.call(libc::SYS_dup3, &[0, SOCKET, 0])?;
         let socket = process.descriptors.copy(1)?;
         injector.call(SYS_close_range, &[0, 1, 0])?;
         let placement = Cell::default();
@@ -168,7 +168,7 @@ impl SavedProcess {
         let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
         for address in &self.process.image.shims {
-            fork.call(libc::SYS_mmap, &[*address, Shared::SIZE as u64, access, flags, memory, 0])?;
+            fork.call(libc::SYS_mmap, &[*address, SHARED_SIZE as u64, access, flags, memory, 0])?;
         }
         fork.call(libc::SYS_fchdir, &[memory + 1])?;
         fork.call(SYS_close_range, &[memory, LAST_DESCRIPTOR, 0])?;

@@ -15,6 +15,7 @@ use rustix::event::{EventfdFlags, epoll, eventfd};
 use super::{require, unclonable};
 use crate::disk::path_of;
 use crate::identity::Identity;
+use crate::linux::arch::epoll_event;
 use crate::linux::injection::Injector;
 use crate::linux::inputs::Inputs;
 use crate::linux::kernel::Kernel;
@@ -257,7 +258,7 @@ impl Reopened<'_> {
         for (received, descriptor) in descriptors.iter().enumerate().rev() {
             let (received, number) = (received as u64, descriptor.number);
             if received != number {
-                fork.call(libc::SYS_dup2, &[received, number])?;
+                fork.call(libc::SYS_dup3, &[received, number, 0])?;
                 fork.call(libc::SYS_close, &[received])?;
             }
             if descriptor.closes_on_exec {
@@ -269,8 +270,7 @@ impl Reopened<'_> {
         }
         for Descriptor { number, interests, .. } in descriptors {
             for Interest { fd, events, data } in interests {
-                let event = [&events.to_le_bytes()[..], &data.to_le_bytes()].concat();
-                let event = fork.clone().push(&event[..])?;
+                let event = fork.clone().push(&epoll_event(*events, *data)[..])?;
                 fork.call(libc::SYS_epoll_ctl, &[*number, libc::EPOLL_CTL_ADD as u64, *fd, event])?;
             }
         }

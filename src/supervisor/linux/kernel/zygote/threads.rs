@@ -2,17 +2,19 @@
 
 use std::io;
 
-use nix::libc::{self, user_regs_struct};
-use nix::sys::ptrace;
+use nix::libc;
 
 use super::{require, unclonable};
 use crate::linux::abi::RobustListHead;
 use crate::linux::affinity::Placement;
-use crate::linux::injection::{Injector, NO_CALL, is_at_entry, with_thread};
+use crate::linux::arch::{NO_CALL, Registers, VECTOR_REGISTERS};
+use crate::linux::injection::{Injector, is_at_entry, with_thread};
 use crate::linux::kernel::syscalls::recorded::THREAD_FLAGS;
 use crate::linux::kernel::thread::{Event, Id, Syscall, Thread, Wait};
 use crate::linux::sys;
 use crate::linux::tracee::{ProcFile, Tracee};
+
+const VECTOR_BYTES_MAX: usize = 16 << 10;
 
 /// What the first thread of a process keeps in a fork, and any other has to be given.
 struct Settings {
@@ -27,8 +29,12 @@ impl Settings {
         let (stack, name) = (injector.push(&[0_u8; 24][..])?, injector.push(&[0_u8; 16][..])?);
         injector.call(libc::SYS_sigaltstack, &[0, stack])?;
         injector.call(libc::SYS_prctl, &[libc::PR_GET_NAME as u64, name])?;
+        let mut vector_registers = vec![0; VECTOR_BYTES_MAX];
+        let size =
+            sys::read_register_set(injector.tracee.0, VECTOR_REGISTERS, &mut vector_registers)?;
+        vector_registers.truncate(size);
         Ok(Self {
-            vector_registers: sys::vector_registers(injector.tracee.0)?,
+            vector_registers,
             signal_stack: injector.tracee.read_value(stack)?,
             name: injector.tracee.read_value(name)?,
         })
@@ -38,7 +44,7 @@ impl Settings {
         let (stack, name) = (injector.push(&self.signal_stack)?, injector.push(&self.name[..])?);
         injector.call(libc::SYS_sigaltstack, &[stack, 0])?;
         injector.call(libc::SYS_prctl, &[libc::PR_SET_NAME as u64, name])?;
-        sys::set_vector_registers(injector.tracee.0, &self.vector_registers)
+        sys::write_register_set(injector.tracee.0, VECTOR_REGISTERS, &self.vector_registers)
     }
 }
 
@@ -47,7 +53,7 @@ pub(super) struct SavedThread {
     pub id: Id,
     thread: Thread,
     /// The registers with which the thread goes on from a seccomp stop.
-    registers: user_regs_struct,
+    registers: Registers,
     signal_mask: u64,
     robust_list: u64,
     /// The settings of a thread that is not the first of its process.
@@ -86,9 +92,9 @@ impl SavedThread {
         let tracee = thread.tracee;
         let (thread, status) = (copy(thread, tracee)?, ProcFile::read(tracee.0, "status"));
         require(["SigPnd", "ShdPnd"].iter().all(|pending| status.number(pending, 16) == Some(0)))?;
-        let mut registers = ptrace::getregs(tracee.0)?;
+        let mut registers = Registers::of(tracee)?;
         if !is_at_entry(tracee)? {
-            registers.orig_rax = NO_CALL;
+            registers = registers.with_call(NO_CALL);
         }
         let settings = (id != thread.process).then(|| with_thread(tracee, shared, Settings::of));
         Ok(Self {
@@ -111,7 +117,7 @@ impl SavedThread {
         }
         let size = size_of::<RobustListHead>() as u64;
         injector.call(libc::SYS_set_robust_list, &[self.robust_list, size])?;
-        ptrace::setregs(injector.tracee.0, self.registers)?;
+        self.registers.store(injector.tracee)?;
         sys::swap_signal_mask(injector.tracee.0, self.signal_mask)?;
         copy(&self.thread, injector.tracee)
     }

@@ -12,8 +12,6 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
-use std::path::Path;
-use std::sync::Arc;
 
 use elf::ElfStream;
 use elf::abi::{PF_X, PT_GNU_EH_FRAME, PT_LOAD};
@@ -21,42 +19,22 @@ use elf::endian::LittleEndian;
 use elf::section::SectionHeader;
 use elf::segment::ProgramHeader;
 use iced_x86::{Code, Decoder, DecoderOptions, Register};
-use nix::libc::user_regs_struct;
 
-use super::file_cache::FileCache;
-use super::tracee::Tracee;
+use crate::linux::arch::types::Patch;
 
 const CPUID: [u8; 2] = [0x0f, 0xa2];
 /// The opcode of `rdrand` and `rdseed`, and of some instructions with an operand in memory.
 const RANDOM: [u8; 2] = [0x0f, 0xc7];
 /// `clts`, which replaces `cpuid`.
-const CPUID_TRAP: [u8; 2] = [0x0f, 0x06];
+pub(super) const CPUID_TRAP: [u8; 2] = [0x0f, 0x06];
 /// `invd`, which replaces the opcode of `rdrand` and `rdseed`. The prefixes and the operand stay.
-const RANDOM_TRAP: [u8; 2] = [0x0f, 0x08];
+pub(super) const RANDOM_TRAP: [u8; 2] = [0x0f, 0x08];
 /// The number of `clone3` as the operand of a `mov` to `eax`, and the `syscall` that follows.
 const CLONE3: [u8; 6] = [0xb3, 0x01, 0, 0, 0x0f, 0x05];
 /// The number of `rseq`, which containers allow, and which the tracer refuses just like `clone3`.
 const CLONE3_TRAP: [u8; 2] = (nix::libc::SYS_rseq as u16).to_le_bytes();
 /// How an `.eh_frame_hdr` begins whose numbers all have four bytes, as linkers write it.
 const USUAL_ENCODINGS: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
-const CARRY_FLAG: u64 = 1;
-/// The flags that `rdrand` changes.
-const ARITHMETIC_FLAGS: u64 = 0x8d5;
-
-/// An opcode of a file that is to be replaced.
-pub(super) struct Patch {
-    /// The position of the opcode in the file.
-    pub offset: u64,
-    /// The distance from the file's entry point to the opcode, once the file is loaded.
-    pub from_entry: u64,
-    pub trap: [u8; 2],
-}
-
-/// The patches of the executable or the library at `path`. Any other file has none.
-pub(super) fn patches(path: &Path) -> Arc<Vec<Patch>> {
-    static KNOWN: FileCache<Vec<Patch>> = FileCache::new();
-    KNOWN.get(path, search)
-}
 
 /// An ELF file, whose segments are read on demand.
 struct Image {
@@ -117,7 +95,8 @@ impl Image {
     }
 }
 
-fn search(file: File) -> Option<Vec<Patch>> {
+/// The patches of an executable or a library.
+pub fn find_patches(file: File) -> Option<Vec<Patch>> {
     let mut headers = ElfStream::<LittleEndian, _>::open_stream(&file).ok()?;
     let (entry, segments) = (headers.ehdr.e_entry, headers.segments().clone());
     let frames = headers.section_header_by_name(".eh_frame").ok().flatten().copied();
@@ -135,7 +114,8 @@ fn search(file: File) -> Option<Vec<Patch>> {
                 let start = start.and_then(|start| start.checked_sub(segment.p_vaddr));
                 if start.is_some_and(|it| is_opcode(&code[it as usize..], index - it as usize)) {
                     let offset = segment.p_offset + index as u64;
-                    patches.push(Patch { offset, from_entry: address.wrapping_sub(entry), trap });
+                    let from_entry = address.wrapping_sub(entry);
+                    patches.push(Patch { offset, from_entry, trap: trap.to_vec() });
                 }
             }
         }
@@ -178,84 +158,5 @@ fn is_opcode(code: &[u8], index: usize) -> bool {
                 _ => false,
             };
         }
-    }
-}
-
-/// Emulates the instruction at which `tracee` has stopped with `registers`, if that is a trap of
-/// this module. `random` gives the result of `rdrand`.
-pub(super) fn emulate(
-    tracee: Tracee,
-    registers: &mut user_regs_struct,
-    random: impl FnOnce() -> u64,
-) -> Option<()> {
-    let byte = |index: u64| tracee.read_value::<u8>(registers.rip + index).ok();
-    let is_short = byte(0)? == 0x66;
-    let rex = byte(is_short.into()).filter(|byte| byte & 0xf0 == 0x40);
-    let start = u64::from(is_short) + u64::from(rex.is_some());
-    match [byte(start)?, byte(start + 1)?] {
-        CPUID_TRAP => {
-            let result = cpuid(registers.rax as u32, registers.rcx as u32);
-            [registers.rax, registers.rbx, registers.rcx, registers.rdx] = result.map(u64::from);
-            registers.rip += start + 2;
-        }
-        RANDOM_TRAP => {
-            let rex = rex.unwrap_or(0);
-            let number = byte(start + 2)? & 7 | (rex & 1) << 3;
-            let register = general_register(registers, number);
-            *register = match (rex & 8 != 0, is_short) {
-                (true, _) => random(),
-                (false, true) => *register & !0xffff | random() & 0xffff,
-                (false, false) => random() & 0xffff_ffff,
-            };
-            registers.eflags = registers.eflags & !ARITHMETIC_FLAGS | CARRY_FLAG;
-            registers.rip += start + 3;
-        }
-        _ => return None,
-    }
-    Some(())
-}
-
-fn general_register(registers: &mut user_regs_struct, number: u8) -> &mut u64 {
-    let user_regs_struct {
-        rax,
-        rcx,
-        rdx,
-        rbx,
-        rsp,
-        rbp,
-        rsi,
-        rdi,
-        r8,
-        r9,
-        r10,
-        r11,
-        r12,
-        r13,
-        r14,
-        r15,
-        ..
-    } = registers;
-    let all = [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15];
-    all.into_iter().nth(number.into()).expect("the number has four bits")
-}
-
-/// The result of `cpuid` on the host's first processor, without `rdrand` and `rdseed`. Code that
-/// has not been patched then does not use these either, if patched code detects the features.
-fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
-    const RDRAND: u32 = 1 << 30;
-    const RDSEED: u32 = 1 << 18;
-    let std::arch::x86_64::CpuidResult { eax, ebx, ecx, edx } =
-        std::arch::x86_64::__cpuid_count(leaf, subleaf);
-    match (leaf, subleaf) {
-        // The highest byte of `ebx` is the id of the processor's APIC.
-        (1, _) => [eax, ebx & 0x00ff_ffff, ecx & !RDRAND, edx],
-        (7, 0) => [eax, ebx & !RDSEED, ecx, edx],
-        // In the leaves of the topology, `edx` is that id.
-        (0xb | 0x1f | 0x8000_0026, _) => [eax, ebx, ecx, 0],
-        // This leaf has the type of the core.
-        (0x1a, _) => [0; 4],
-        // AMD's leaf has the ids of the APIC, the core and the node.
-        (0x8000_001e, _) => [0, ebx & !0xff, ecx & !0xff, edx],
-        _ => [eax, ebx, ecx, edx],
     }
 }

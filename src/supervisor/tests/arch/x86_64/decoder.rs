@@ -1,7 +1,10 @@
 //! The supervisor's partial decoder of x86-64 agrees with iced-x86, on every instruction of this
 //! test program and of its shared libraries.
 
-#[path = "../linux/instruction.rs"]
+#[path = "../../../linux/arch/flow.rs"]
+mod flow;
+#[path = "../../../linux/arch/x86_64/instruction.rs"]
+#[expect(dead_code, reason = "only the decoding is compared")]
 mod instruction;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +18,11 @@ use iced_x86::{
 };
 use nix::libc::user_regs_struct;
 
-use instruction::{Flow, Instruction};
+use flow::Flow;
+use instruction::Instruction;
+
+/// What the decoder needs of the supervisor's type of this name.
+struct Registers(user_regs_struct);
 
 /// The value of `fs_base` in the registers of the comparison.
 const THREAD_AREA: u64 = 0x7000_0000_0000;
@@ -26,14 +33,14 @@ fn value_of(number: usize) -> u64 {
 }
 
 #[rustfmt::skip]
-fn registers() -> user_regs_struct {
+fn registers() -> Registers {
     let [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15] =
         std::array::from_fn(value_of);
-    user_regs_struct {
+    Registers(user_regs_struct {
         rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15,
         fs_base: THREAD_AREA,
         gs_base: 0, orig_rax: 0, rip: 0, eflags: 0, cs: 0, ss: 0, ds: 0, es: 0, fs: 0, gs: 0,
-    }
+    })
 }
 
 /// The address and the bytes of the section `.text` of each executable file of this process.

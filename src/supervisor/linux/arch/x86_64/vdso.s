@@ -1,5 +1,6 @@
 # The code that runs inside a program: a vDSO that reads the virtual clock, as an ELF shared object
-# of one page, and the shim of shim.rs. The words of sys.rs follow it. To the host, this is only data.
+# of one page, and the shim of shim.rs. The words of vdso_layout.rs follow it. To the host, this
+# is only data.
 .pushsection .rodata.seedbed_supervisor_vdso, "a"
 .balign 16
 .globl seedbed_supervisor_vdso

@@ -4,32 +4,12 @@
 
 use nix::libc::user_regs_struct;
 
-/// The most bytes that an instruction of x86-64 has.
-pub(super) const LENGTH_MAX: usize = 15;
+use super::{Flow, Registers};
 
-/// How an instruction passes control on.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Flow {
-    /// The instruction has one successor, which a single step reaches.
-    Direct,
-    /// The instruction is a conditional branch to one of these two addresses.
-    Branch([u64; 2]),
-    Call,
-    IndirectCall,
-    IndirectJump,
-    Return,
-    /// The instruction is `syscall`.
-    SystemCall {
-        /// The address of the next instruction.
-        next: u64,
-    },
-    /// The instruction can't be single-stepped: the step would show in the result (`pushf`), or do
-    /// one iteration only (`rep movs`).
-    Unsteppable {
-        /// The address of the next instruction.
-        next: u64,
-    },
-}
+/// The most bytes that an instruction of x86-64 has.
+pub const LENGTH_MAX: usize = 15;
+/// The most bytes from the decoded address of a memory operand to its end.
+pub const OPERAND_MAX: u64 = 36;
 
 /// The opcode map of x86-64 to which an opcode belongs.
 #[derive(Clone, Copy, PartialEq)]
@@ -44,7 +24,7 @@ enum Map {
 
 /// A partly decoded instruction of x86-64.
 #[derive(Clone)]
-pub(super) struct Instruction {
+pub struct Instruction {
     address: u64,
     /// The code from `address` on. Zeros follow it, so that decoding garbage stays in bounds.
     bytes: [u8; 2 * LENGTH_MAX],
@@ -150,7 +130,7 @@ impl Instruction {
     ///
     /// An address that is relative to `rip` is too low by the size of an immediate operand: at most
     /// 4 bytes.
-    pub fn operand_address(&self, registers: &user_regs_struct) -> Option<u64> {
+    pub fn operand_address(&self, Registers(registers): &Registers) -> Option<u64> {
         const NO_INDEX: u8 = 4;
         let (modrm, sib) = (self.bytes[self.operands], self.bytes[self.operands + 1]);
         let (mode, has_sib) = (modrm >> 6, modrm & 7 == 4);
@@ -177,6 +157,11 @@ impl Instruction {
             || matches!((self.map, self.opcode), (Map::Primary, 0x86 | 0x87)) && has_memory
     }
 
+    /// Whether the instruction is a load or a store that only atomic accesses are compiled to.
+    pub fn is_ordered(&self) -> bool {
+        false
+    }
+
     /// Whether the instruction is a common kind of store, to memory that is not thread-local.
     pub fn is_store(&self) -> bool {
         const COMPARE: u8 = 7;
@@ -195,11 +180,11 @@ impl Instruction {
     }
 
     /// Whether the instruction's memory operand is near the top of the thread's stack.
-    pub fn is_on_stack(&self, registers: &user_regs_struct) -> bool {
+    pub fn is_on_stack(&self, registers: &Registers) -> bool {
         const RED_ZONE: u64 = 128;
         const FRAMES: u64 = 2048;
         let is_near =
-            |address: u64| address.wrapping_sub(registers.rsp).wrapping_add(RED_ZONE) < FRAMES;
+            |address: u64| address.wrapping_sub(registers.0.rsp).wrapping_add(RED_ZONE) < FRAMES;
         self.operand_address(registers).is_some_and(is_near)
     }
 }
