@@ -203,7 +203,9 @@ def main() -> None:
     if not any(suites.values()):
         parser.error("no entry is selected")
     # Each crate is built as its authors build it, without the settings of seedbed's own build.
-    for variable in ["CARGO_TARGET_DIR", "CARGO_PROFILE_DEV_CODEGEN_UNITS", "RUSTFLAGS"]:
+    # A backtrace takes so long that it changes which seeds fail.
+    unset = ["CARGO_TARGET_DIR", "CARGO_PROFILE_DEV_CODEGEN_UNITS", "RUSTFLAGS", "RUST_BACKTRACE"]
+    for variable in unset:
         os.environ.pop(variable, None)
     with tempfile.TemporaryDirectory(dir="/var/tmp") as temporary:
         measurement = Measurement(Path(options.folder or temporary).resolve())

@@ -7,6 +7,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `options`, `case` | the command line, and one test with the way to start it |
+//! | `host_files` | the lock between runs that read the user's files and those that write them |
 //! | `native`, `simulation` | a test's runs, without and with the supervisor |
 //! | `traces`, `seeds`, `difference` | files, a range of seeds, and why all of them fail |
 //! | `outcome`, `examination` | the verdict on a test, and how it is reached |
@@ -20,6 +21,7 @@ mod case;
 mod command;
 mod difference;
 mod examination;
+mod host_files;
 mod native;
 mod options;
 mod outcome;

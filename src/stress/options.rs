@@ -13,7 +13,7 @@ use seedbed_support::parse::{
 /// The seeds of a test, unless an option says otherwise.
 pub const SEEDS: Range<u64> = 0..100;
 /// The time after which a test starts none of these default seeds any more.
-const BUDGET: Duration = Duration::from_secs(10);
+pub const BUDGET: Duration = Duration::from_secs(10);
 /// The options that a printed command repeats, because a run or its keeping depends on them.
 const REPEATED: [&str; 4] = ["cpu-limit", "max-calls", "memory", "regressions"];
 

@@ -56,9 +56,9 @@ fn quoted_path(path: &Path) -> String {
 /// The evidence for a verdict in a few words.
 fn extent(Outcome { tally, replays, .. }: &Outcome) -> String {
     let seeds = counted(tally.seeds(), "seed");
-    match (tally.failures, replays) {
+    match (tally.failures(), replays) {
         (1, _) => format!("1 of {seeds} fails"),
-        (2.., _) => format!("{} of {seeds} fail", tally.failures),
+        (2.., _) => format!("{} of {seeds} fail", tally.failures()),
         (0, 0) => seeds,
         (0, _) if tally.seeds() == 0 => counted(replays, "trace"),
         (0, _) => format!("{}, {seeds}", counted(replays, "trace")),
@@ -67,10 +67,11 @@ fn extent(Outcome { tally, replays, .. }: &Outcome) -> String {
 
 fn headline(outcome: &Outcome) -> String {
     let (seconds, status) = (outcome.time.as_secs_f64(), outcome.status);
+    let omission = outcome.native.omission.map(|it| format!("; {it}")).unwrap_or_default();
     heading(
         status.label(),
         status,
-        &format!("[{seconds:7.2}s] {} ({})", outcome.id, extent(outcome)),
+        &format!("[{seconds:7.2}s] {} ({}{omission})", outcome.id, extent(outcome)),
     )
 }
 
@@ -227,7 +228,7 @@ impl Report<'_> {
         let written = Vec::from_iter(tally.outside_writes.iter().map(|it| it.to_string_lossy()));
         json!({
             "binary": id.binary, "name": id.name, "verdict": status,
-            "seeds": tally.seeds(), "failed_seeds": tally.failures, "replayed_traces": replays,
+            "seeds": tally.seeds(), "failed_seeds": tally.failures(), "replayed_traces": replays,
             "preemptions": tally.preemptions, "native": native, "failure": failure,
             "cause": cause, "outside_writes": written, "notes": notes,
             "seconds": outcome.time.as_secs_f64(), "report": self.details(outcome),

@@ -34,7 +34,6 @@ pub struct Pace<'a> {
 #[derive(Default)]
 pub struct Tally {
     pub passes: u64,
-    pub failures: u64,
     pub first_failure: Option<Trace>,
     failed_plans: Vec<Plan>,
     /// When the first failure was found.
@@ -45,17 +44,23 @@ pub struct Tally {
     pub preemptions: usize,
     /// The files that runs have written outside their private folders.
     pub outside_writes: BTreeSet<PathBuf>,
+    /// The files that runs have written in the user's folders, where a native run writes them too.
+    pub writes: BTreeSet<PathBuf>,
 }
 
 impl Tally {
     pub fn seeds(&self) -> u64 {
-        self.passes + self.failures
+        self.passes + self.failures()
+    }
+
+    pub fn failures(&self) -> u64 {
+        self.failed_plans.len() as u64
     }
 
     /// Whether all seeds have passed without a preemption, although the test has threads.
     pub fn is_vacuous(&self, simulation: &Simulation) -> bool {
         self.preemptions == 0
-            && self.failures == 0
+            && self.failed_plans.is_empty()
             && simulation.has_threads(&simulation.baseline.run)
     }
 
@@ -71,7 +76,7 @@ impl Tally {
             let seeds_min =
                 if tally.is_vacuous(simulation) { VACUOUS_SEEDS_MAX } else { SEEDS_MIN };
             tally.gap.is_none()
-                && (tally.failures == 0 || tally.seeds() < SEEDS.end)
+                && (tally.failures() == 0 || tally.seeds() < SEEDS.end)
                 && (tally.seeds() < seeds_min
                     || pace.deadline.is_none_or(|end| Instant::now() < end))
         };
@@ -98,7 +103,7 @@ impl Tally {
 
     /// Runs the plans that have failed again, and counts their new verdicts instead.
     pub fn repeat_failures(&mut self, simulation: &Simulation) -> Result<(), String> {
-        (self.failures, self.first_failure, self.found) = (0, None, None);
+        (self.first_failure, self.found) = (None, None);
         for plan in std::mem::take(&mut self.failed_plans) {
             self.add(Trace::record(simulation, &(), &plan)?);
         }
@@ -107,11 +112,11 @@ impl Tally {
 
     pub fn add(&mut self, mut trace: Trace) {
         self.outside_writes.append(&mut trace.outside_writes);
+        self.writes.append(&mut trace.run.writes);
         self.preemptions += trace.run.preemptions.len();
         match &trace.verdict {
             Verdict::Holds => self.passes += 1,
             Verdict::Violated(_) => {
-                self.failures += 1;
                 self.failed_plans.push(trace.plan.clone());
                 self.first_failure.get_or_insert(trace);
                 self.found.get_or_insert_with(Instant::now);

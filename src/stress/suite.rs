@@ -158,6 +158,10 @@ impl Suite {
             report::print(&[report::heading("Starting", Status::Passed, &tests)]);
         }
         let outcomes = self.examine_all(&traces, &report);
+        let omitted = outcomes.iter().filter(|it| it.native.omission.is_some()).count();
+        self.notes.extend((omitted > 0).then(|| {
+            format!("only simulated: {}, which may still fail natively", counted(omitted, "test"))
+        }));
         if options.json {
             report::print_json(&report.json(&outcomes, self.ignored, &self.notes));
         } else {

@@ -13,8 +13,8 @@ use seedbed_support::progress::Progress;
 
 use crate::case::Case;
 use crate::difference::Cause;
-use crate::native::Timeout;
-use crate::options::Options;
+use crate::native::{Conditions, Omission};
+use crate::options::{BUDGET, Options};
 use crate::outcome::{Failure, Outcome, Status};
 use crate::seeds::{Pace, Tally};
 use crate::simulation::run::ENDS;
@@ -106,14 +106,15 @@ impl Examination<'_> {
             self.outcome.tally.run(simulation, 0..1, self.pace);
             seeds.start = seeds.start.max(1);
         }
-        if simulation.baseline.property().is_some() {
+        // The seeds of a broken test can be left out, unless its native runs would spoil them.
+        if simulation.baseline.property().is_some() && simulation.baseline.run.changes.is_empty() {
             self.check_natively(&simulation.baseline)?;
             self.pace.deadline = budget.map(|budget| Instant::now() + budget);
         }
         if !simulation.needs_one_seed() && !self.outcome.native.always_fails() {
             let (tally, first) = (&mut self.outcome.tally, self.options.seeds().start);
             let rest = tally.run(simulation, seeds, self.pace);
-            if tally.failures == 0
+            if tally.failures() == 0
                 && let Some(failure) =
                     simulation.failure_of_coverage(first + tally.seeds().saturating_sub(1))
             {
@@ -129,15 +130,20 @@ impl Examination<'_> {
         Ok(())
     }
 
-    /// The time limit for a native run, with a `margin` for a loaded machine.
-    fn timeout(&self, margin: Duration) -> Timeout {
+    /// The conditions of a native run, whose time limit has a `margin` for a loaded machine.
+    fn conditions(&self, margin: Duration) -> Conditions {
         let Simulation { baseline, baseline_time, .. } = self.simulation;
         let time = margin + 2 * Duration::from_micros(baseline.run.end) + 10 * *baseline_time;
         // A run that fails early does not tell how long the test takes.
         let is_known = self.simulation.typical().is_some() || baseline.property() == Some(ENDS);
-        match is_known && time <= NATIVE_TIME_MAX {
-            true => Timeout { time, is_failure: true },
-            false => Timeout { time: NATIVE_TIME_MAX, is_failure: false },
+        let is_timeout_failure = is_known && time <= NATIVE_TIME_MAX;
+        Conditions {
+            time_limit: if is_timeout_failure { time } else { NATIVE_TIME_MAX },
+            is_timeout_failure,
+            // A run that fails early does not tell what the test writes, either.
+            writes_files: self.simulation.passing().is_none()
+                || !self.outcome.tally.writes.is_empty()
+                || !baseline.run.writes.is_empty(),
         }
     }
 
@@ -147,27 +153,27 @@ impl Examination<'_> {
             return Ok(());
         }
         let margin = Duration::from_secs(if failure.property() == Some(ENDS) { 2 } else { 10 });
-        let timeout = self.timeout(margin);
-        self.outcome.native.check(&self.simulation.case, timeout)
+        let conditions = self.conditions(margin);
+        self.outcome.native.check(&self.simulation.case, conditions)
     }
 
     fn judge_without_failure(&mut self) -> Result<(), String> {
         let (case, budget) = (&self.simulation.case, self.begin.elapsed() / NATIVE_PART);
-        let mut timeout = self.timeout(Duration::from_secs(10));
+        let mut conditions = self.conditions(Duration::from_secs(10));
         let Outcome { native, tally, status, .. } = self.outcome;
         if self.simulation.passing().is_none() {
-            timeout.time = budget;
+            conditions.time_limit = budget;
         }
-        // There, sleeps take real time, and a run would find the files of the one before.
         let run = &self.simulation.baseline.run;
-        if !self.options.no_native
-            && Duration::from_micros(run.end) < budget
-            && run.changes.is_empty()
-        {
-            native.search(case, timeout, budget)?;
+        let sleep_max = budget.max(self.options.budget().unwrap_or(BUDGET) / NATIVE_PART);
+        match Duration::from_micros(run.end) {
+            _ if self.options.no_native => {}
+            _ if !run.changes.is_empty() => native.omission = Some(Omission::ChangesFiles),
+            sleep if sleep >= sleep_max => native.omission = Some(Omission::Sleeps),
+            _ => native.search(case, conditions, budget)?,
         }
         if native.failures > 0 {
-            native.check(case, timeout)?;
+            native.check(case, conditions)?;
             *status = if native.always_fails() { Status::Broken } else { Status::FlakyNotRepeated };
         } else if tally.gap.is_none() && !interrupted() {
             *status =
@@ -207,12 +213,13 @@ impl Examination<'_> {
             Budget { steps: SHRINKING_CALLS, jobs: (self.pace.jobs)(), progress },
         )?;
         let repeats = simulation.repeat(trace) != Ok(false);
+        let has_passing_seed = !self.outcome.native.always_fails() && self.has_passing_seed();
         self.check_natively(trace)?;
         let native = &self.outcome.native;
         self.outcome.status = match (native.passes, native.failures) {
             _ if native.always_fails() => Status::Broken,
             _ if !repeats => Status::FlakyNotRepeated,
-            _ if self.has_passing_seed() => Status::Flaky,
+            _ if has_passing_seed => Status::Flaky,
             _ if interrupted() => Status::Interrupted,
             (0, 0) if native.has_run() => Status::NotSimulated,
             (0, _) => Status::Broken,
@@ -244,9 +251,12 @@ impl Examination<'_> {
                 named(&tally.outside_writes)
             ));
         }
-        if native.has_run() && !baseline.run.changes.is_empty() {
-            notes
-                .push(format!("its native runs may have changed {}", named(&baseline.run.changes)));
+        tally.writes.extend(baseline.run.writes.iter().cloned());
+        let changes = if native.may_leave_files() { &tally.writes } else { &baseline.run.changes };
+        if native.has_run() && !changes.is_empty() {
+            notes.push(format!("its native runs may have changed {}", named(changes)));
+        } else if native.is_cut && simulation.passing().is_none() {
+            notes.push("a native run was ended early, and may have left files changed".to_owned());
         }
         if baseline.run.usage.has_read_input {
             notes.push("it reads its standard input, which is empty".to_owned());

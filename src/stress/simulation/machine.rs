@@ -22,6 +22,7 @@ use seedbed_supervisor::{Failure, Launch, Output, Rules, Site, Switch};
 
 use super::run::{ENDS, PASSES, Plan, Run};
 use crate::case::Case;
+use crate::host_files;
 use crate::options::Limits;
 
 const DAY: Time = 86_400 * SECOND;
@@ -106,6 +107,7 @@ impl<'a> Machine<'a> {
 
     /// Executes `plan`. No process and no temporary file is left when this returns.
     pub fn run(&self, plan: &Plan) -> Result<Record, String> {
+        let _files = host_files::read();
         let record = with_tracer(|tracer| {
             let attempt = |busy_loops| self.attempt(tracer, Plan { busy_loops, ..plan.clone() });
             let (record, computations) =
@@ -181,7 +183,10 @@ impl<'a> Machine<'a> {
         }
         drop(process);
         let folders = self.case.private_folders.iter().filter(|it| it.parent().is_some());
-        run.changes.extend(folders.flat_map(|folder| namespace.changes_in(folder)));
+        for folder in folders {
+            run.changes.extend(namespace.changes_in(folder));
+            run.writes.extend(namespace.writes_in(folder));
+        }
         let outside = Outside::of(&outside);
         let mut stop = match &ending.failure {
             Some(failure) => stop_at(failure),

@@ -72,6 +72,9 @@ pub struct Run {
     /// The files in the user's folders that a native run would leave changed.
     #[serde(skip)]
     pub changes: BTreeSet<PathBuf>,
+    /// The files there that the run may have written at any time, even if it has removed them.
+    #[serde(skip)]
+    pub writes: BTreeSet<PathBuf>,
     /// The first other machine to which the test has sent a packet, in vain.
     #[serde(skip)]
     pub unreachable: Option<SocketAddr>,

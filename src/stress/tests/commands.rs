@@ -71,3 +71,22 @@ pub fn the_output_is_a_pipe_in_native_runs_too() {
     let line = "cargo seedbed stress --json --seeds 0..2 -- test -p /proc/self/fd/1";
     assert_ne!(Project::new().run(line).expect(0, &[]).of_tests("/native/passes"), [0]);
 }
+
+pub fn a_pass_without_a_native_run_says_so() {
+    let project = Project::new();
+    let stress = |command| project.run(&format!("cargo seedbed stress --seeds 0..2 -- {command}"));
+    let note = "only simulated: 1 test";
+    stress("sleep 2").expect(0, &["no native run: it sleeps too long", note]);
+    stress("touch new").expect(0, &["no native run: it leaves files changed", note]);
+    assert!(!stress("sleep 0.5").expect(0, &[]).stdout.contains(note));
+}
+
+pub fn native_runs_spoil_no_report_and_their_leftovers_are_named() {
+    let project = Project::new();
+    let line = "cargo seedbed stress --seeds 0..2 -- sh -e script";
+    project.write("script", "rm custom.rs; echo removed; exit 7");
+    project.run(line).expect(1, &["BROKEN", "seed 0: it exits with status 7", "removed"]);
+    // Only a simulated process has so high an id.
+    project.write("script", "mkdir work; test $$ -ge 5000000; rmdir work");
+    project.run(line).expect(1, &["may have changed 1 file of your machine (work)"]);
+}

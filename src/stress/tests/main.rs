@@ -36,6 +36,8 @@ fn main() -> ExitCode {
         commands::shards_divide_the_seeds,
         commands::the_output_is_a_pipe_in_native_runs_too,
         commands::a_native_run_leaves_no_daemon,
+        commands::a_pass_without_a_native_run_says_so,
+        commands::native_runs_spoil_no_report_and_their_leftovers_are_named,
         verdicts::a_plain_test_needs_one_seed_and_keeps_its_attributes,
         verdicts::a_test_has_its_folder_and_variables_and_changes_nothing,
         verdicts::native_runs_tell_a_difference_from_a_flaky_test,
@@ -48,6 +50,7 @@ fn main() -> ExitCode {
         failures::a_run_that_is_far_longer_than_the_first_is_no_hang,
         failures::a_race_is_found_replayed_debugged_and_kept,
         failures::a_hang_has_the_stacks_of_all_threads_and_its_fix_passes,
+        verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];
     let trials = quick.map(|it| trial(it, false)).into_iter().chain(slow.map(|it| trial(it, true)));
     libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()

@@ -58,3 +58,10 @@ pub fn a_test_that_never_ends_has_not_passed() {
     let parts = ["NOT SIMULATED", "more than 5000 system calls (`--max-calls`)"];
     Project::new().run("cargo seedbed test never_ends --max-calls 5000").expect(3, &parts);
 }
+
+pub fn no_simulated_run_sees_what_a_native_run_edits() {
+    let project = Project::new();
+    project.write("shared", "old");
+    let ended = project.run("cargo seedbed test shared_file --json --for 4s --test-threads 2");
+    assert_eq!(ended.expect(3, &[]).of_tests("/verdict"), ["difference", "passed"]);
+}

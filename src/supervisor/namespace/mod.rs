@@ -135,6 +135,8 @@ pub(crate) struct PrivateFiles {
     pub follows_links: bool,
     /// Whether the machine may have changed anything in the `overlays`.
     pub has_changes: Cell<bool>,
+    /// The paths in further overlays that the machine may have created, changed or removed.
+    pub written: RefCell<BTreeSet<PathBuf>>,
     /// The points of the mounts below `/tmp`, which hide both the host's files and the machine's.
     pub mounts_in_tmp: Vec<PathBuf>,
     pub inodes: RefCell<Inodes>,
@@ -235,6 +237,7 @@ impl Namespace {
             copied,
             follows_links: !further.is_empty(),
             has_changes: Cell::new(false),
+            written: RefCell::default(),
             mounts_in_tmp,
             inodes,
             socket_names,
@@ -291,6 +294,12 @@ impl Namespace {
             changes.extend(paths.filter(|path| !copied.contains(path)));
         }
         changes
+    }
+
+    /// The paths below the overlay `folder` that the machine may have written at any time.
+    pub fn writes_in(&self, folder: &Path) -> BTreeSet<PathBuf> {
+        let Some(private) = &self.private else { return BTreeSet::new() };
+        private.written.borrow().iter().filter(|it| it.starts_with(folder)).cloned().collect()
     }
 
     /// Looks at which private files exist, after something other than a program has changed them.

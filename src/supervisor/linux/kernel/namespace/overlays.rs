@@ -90,6 +90,15 @@ impl PrivateFiles {
         Some(self.own(shown))
     }
 
+    /// Notes that the program makes this `access` to the path `shown`.
+    pub(super) fn note_access(&self, shown: &Path, access: Access) {
+        // Programs create a folder without looking whether it exists.
+        let is_write = access == Access::Remove || access == Access::Change && !shown.is_dir();
+        if self.follows_links && is_write && self.is_overlaid(shown) {
+            self.written.borrow_mut().insert(shown.to_owned());
+        }
+    }
+
     /// Whether the overlays are known to be still like the host's directories.
     pub(super) fn is_unchanged(&self) -> bool {
         self.follows_links && !self.has_changes.get()

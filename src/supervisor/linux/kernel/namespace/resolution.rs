@@ -219,6 +219,7 @@ impl Kernel {
         }
         let is_directory = || shown.is_dir() && shown.canonicalize().is_ok_and(|it| it == shown);
         let is_copied = holds && self.is_overlaid(shown) && is_directory();
+        self.private_files().iter().for_each(|private| private.note_access(shown, access));
         let access = if is_copied { Access::Change } else { access };
         let in_tmp = self.private_files().and_then(|private| private.locate(shown, access));
         Ok(in_tmp.or_else(|| self.namespace().resolve(shown)).unwrap_or(shown.to_owned()))
