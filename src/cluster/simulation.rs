@@ -272,7 +272,11 @@ impl Simulation {
         regressions::check_fit(&self.test, saved, &path)?;
         let mut trace = Trace::record(&self.test, &self.commands, &saved.trace.plan)?;
         trace.from.clone_from(&saved.trace.from);
-        let mut notes = Vec::new();
+        let foreign = saved.trace.processor.if_foreign();
+        let mut notes = Vec::from_iter(
+            foreign
+                .map(|it| format!("the trace is from {it}, so its run can't be repeated exactly")),
+        );
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
             let Search { trace: found, schedules, .. } =
                 self.replayer().search(&saved.trace, saved.share)?;

@@ -151,7 +151,13 @@ fn replay<T: Kind>(
         if core.is_some() {
             return Err(format!("`--core` runs the {}: {}", T::NOUN, notes.join("\n")));
         }
-        notes[0].insert_str(0, "this is the recorded run. To repeat it, ");
+        notes[0].insert_str(
+            0,
+            &match saved.trace.processor.if_foreign() {
+                None => "this is the recorded run. To repeat it, ".to_owned(),
+                Some(other) => format!("this run was recorded on {other}. To try similar ones, "),
+            },
+        );
         return show(&saved.test, &saved.trace, notes).map(|()| NO_VERDICT);
     }
     let (named, programs) = permitted(saved, permission)?;

@@ -52,6 +52,7 @@ pub mod outside;
 pub mod plan;
 pub mod points;
 pub mod preemptions;
+pub mod processor;
 pub mod queue;
 pub mod random;
 pub mod regressions;

@@ -95,6 +95,11 @@ fn common_callers(one: &Site, other: &Site) -> usize {
     one.callers.iter().zip(&other.callers).take_while(|(one, other)| one == other).count()
 }
 
+/// The functions on the stack of `site` that are outside a language's runtime, the innermost first.
+fn own_functions(site: &Site) -> impl Iterator<Item = &String> {
+    site.function.iter().filter(|_| !site.is_in_runtime()).chain(&site.callers)
+}
+
 fn draw_spurious_wake_up(random: &mut Random) -> Preemption {
     let mut preemption = Preemption::new(None, of_any_magnitude(4, random) as u32, 0);
     preemption.is_spurious_wake_up = true;
@@ -270,6 +275,34 @@ impl PreemptionPoints {
             Reverse((shared.count(), own.is_in_file(&site.file), similarity))
         });
         all
+    }
+
+    /// The points that may stand for `site`, which is of another processor, the most alike first.
+    ///
+    /// Only the names of functions are the same there. An atomic instruction may be inlined on one
+    /// processor and in a function of its own on the other, so the runtime's names count last.
+    pub fn counterparts(&self, site: &Site) -> Vec<&Site> {
+        let likeness = |own: &Site| {
+            let pairs = own_functions(own).zip(own_functions(site));
+            let common = pairs.take_while(|(one, other)| one == other).count();
+            (common, own.kind == site.kind, own.function == site.function)
+        };
+        let is_related = |own: &&Site| match likeness(own) {
+            (0, is_same_kind, is_same_function) => is_same_kind && is_same_function,
+            _ => true,
+        };
+        let mut all =
+            Vec::from_iter(self.sync.sites().chain(&self.instructions).filter(is_related));
+        all.sort_by_key(|own| Reverse(likeness(own)));
+        all
+    }
+
+    /// Draws a point for `site`, which is of another processor. The most alike are the likeliest.
+    pub fn draw_counterpart(&self, site: &Site, random: &mut Random) -> Option<Site> {
+        let related = self.counterparts(site);
+        let all = if related.is_empty() { self.substitutes(site) } else { related };
+        let magnitude = u64::from(all.len().checked_ilog2()?) + 1;
+        Some(all[of_any_magnitude(magnitude, random) as usize % all.len()].clone())
     }
 
     /// Draws a point like `site`, which may be from another build of the program: of its kind, in

@@ -17,6 +17,7 @@ use super::front_end::{FrontEnd, Setting};
 use super::long_faults;
 use super::nemesis::{Blocks, has_shape};
 use super::plan::PlannedFault;
+use super::processor::Processor;
 use super::schedules::{Replayer, Reschedule};
 use super::settings::{Nemesis, Settings};
 use super::share::Share;
@@ -148,6 +149,11 @@ pub enum Doubt {
         schedules: u32,
     },
     LostAim,
+    /// The trace was kept on this `processor`, and has passed under so many other `schedules`.
+    OtherProcessor {
+        processor: Processor,
+        schedules: u32,
+    },
     /// The trace was kept with this setting, which the test lacks.
     OtherSetting(String),
 }
@@ -166,6 +172,11 @@ impl Display for Doubt {
             Doubt::LostAim => f.write_str(
                 "it aims a fault at a system call that is spared, or no longer made. If your fix \
                  has removed that call, the trace still guards against its return",
+            ),
+            Doubt::OtherProcessor { processor, schedules } => write!(
+                f,
+                "it was kept on {processor}, so only similar runs can be made here. It passes under \
+                 {schedules} other schedules"
             ),
             Doubt::OtherSetting(setting) => write!(f, "it was kept with `{setting}`"),
         }
@@ -238,6 +249,8 @@ impl<T: Keep> Replayer<'_, T> {
             return Ok(Replayed::TestsNothing);
         }
         let (schedules, mut doubts) = (found.schedules, Vec::new());
+        let foreign = saved.trace.processor.if_foreign();
+        doubts.extend(foreign.map(|processor| Doubt::OtherProcessor { processor, schedules }));
         doubts.extend(found.has_lost_preemption.then_some(Doubt::LostPreemption { schedules }));
         doubts.extend(found.has_lost_aim.then_some(Doubt::LostAim));
         Ok(Replayed::Passes { schedules, doubts })

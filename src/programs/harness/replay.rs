@@ -3,6 +3,7 @@
 use seedbed_support::interrupt::interrupted;
 
 use super::plan::Plan;
+use super::schedules::{Replayer, Reschedule};
 use super::show::Show;
 use super::store::Saved;
 use super::test::Trace;
@@ -61,32 +62,55 @@ fn with_substitutes<T: Show>(
     Ok(None)
 }
 
-impl<T: Show> Replay<T> {
+/// The new run of a trace of this processor, and the notes on how it differs from the recorded one.
+fn on_same_processor<T: Show>(
+    saved: &Saved<T>,
+    test: &T,
+    programs: &T::Programs,
+) -> Result<(Trace<T>, Vec<String>), String> {
+    let old = &saved.trace;
+    let mut trace = Trace::record(test, programs, &old.plan)?;
+    trace.from.clone_from(&old.from);
+    let mut notes = test.changes(programs, &trace, saved);
+    let is_comparable = old.is_repeatable(&saved.test) && !interrupted();
+    if let Some(difference) = test.difference(&old.run, &trace.run).filter(|_| is_comparable) {
+        if notes.is_empty() {
+            notes.push(T::UNEXPLAINED_DIFFERENCE.to_owned());
+        }
+        notes.extend(difference);
+        if old.plan.for_another_run().is_some() {
+            trace = run_again(test, programs, old)?;
+        }
+        if old.property().is_some()
+            && trace.property().is_none()
+            && let Some(found) = with_substitutes(test, programs, old)?
+        {
+            let note = "the code has changed, so threads are preempted at similar instructions";
+            notes.push(note.to_owned());
+            trace = found;
+        }
+    }
+    Ok((trace, notes))
+}
+
+impl<T: Show + Reschedule> Replay<T> {
     /// Executes the plan of a saved trace in `test`, and compares the new run with the recorded
     /// one. `test` may have other programs than the recorded test.
     pub fn of(saved: &Saved<T>, test: &T, programs: &T::Programs) -> Result<Replay<T>, String> {
         let old = &saved.trace;
-        let mut trace = Trace::record(test, programs, &old.plan)?;
-        trace.from.clone_from(&old.from);
-        let mut notes = test.changes(programs, &trace, saved);
-        let is_comparable = old.is_repeatable(&saved.test) && !interrupted();
-        if let Some(difference) = test.difference(&old.run, &trace.run).filter(|_| is_comparable) {
-            if notes.is_empty() {
-                notes.push(T::UNEXPLAINED_DIFFERENCE.to_owned());
+        let (mut trace, mut notes) = match old.processor.if_foreign() {
+            None => on_same_processor(saved, test, programs)?,
+            Some(processor) => {
+                let jobs = std::thread::available_parallelism().map_or(1, usize::from);
+                let found = Replayer { test, programs, jobs }.search(old, saved.share)?;
+                let note = format!(
+                    "the trace is from {processor}, so its plan is replayed under up to {} other \
+                     schedules",
+                    found.schedules
+                );
+                (found.trace, vec![note])
             }
-            notes.extend(difference);
-            if old.plan.for_another_run().is_some() {
-                trace = run_again(test, programs, old)?;
-            }
-            if old.property().is_some()
-                && trace.property().is_none()
-                && let Some(found) = with_substitutes(test, programs, old)?
-            {
-                let note = "the code has changed, so threads are preempted at similar instructions";
-                notes.push(note.to_owned());
-                trace = found;
-            }
-        }
+        };
         trace.add_stacks(test, programs);
         // A shrunk plan may have too few calls for a pass, but enough to show that its bug is gone.
         let is_fixed = old.property().is_some()

@@ -4,6 +4,8 @@
 //! its bug is still there. A *schedule* keeps a plan's calls and faults. It has another seed for
 //! the latencies, the order of threads and the power losses, and its preemptions are at similar
 //! places. The share of schedules under which a plan fails says how many a regression test needs.
+//!
+//! A plan from another processor has only such schedules, since none repeats its run.
 
 use std::ops::{ControlFlow, Range};
 
@@ -70,7 +72,8 @@ pub struct Search<T: Reschedule> {
 impl<T: Reschedule> Replayer<'_, T> {
     /// The plan under the schedule `number`. Schedule 0 is the plan's own, as far as the programs
     /// still have its preemption points.
-    fn schedule(&self, own: &T::Plan, number: u32) -> Result<T::Plan, String> {
+    fn schedule(&self, trace: &Trace<T>, number: u32) -> Result<T::Plan, String> {
+        let (own, is_foreign) = (&trace.plan, trace.processor.if_foreign().is_some());
         let seed =
             if number > 0 { digest_of(&(own.seed(), "schedule", number)) } else { own.seed() };
         let mut plan = T::reseeded(own, seed);
@@ -81,7 +84,9 @@ impl<T: Reschedule> Replayer<'_, T> {
                 && let Some(points) = self.test.points_for(self.programs, own, planned.node)?
                 && (number > 0 || !points.contains(site))
             {
-                preemption.site = if points.has_lost(site) {
+                preemption.site = if is_foreign {
+                    points.draw_counterpart(site, random)
+                } else if points.has_lost(site) {
                     let index = (number / PER_SUBSTITUTE) as usize;
                     points.substitutes(site).into_iter().cycle().nth(index).cloned()
                 } else {
@@ -126,13 +131,14 @@ impl<T: Reschedule> Replayer<'_, T> {
     ) -> Result<(), String> {
         let run = |index: usize| {
             let number = numbers.start + index as u32;
-            let plan = self.schedule(&failure.plan, number)?;
+            let plan = self.schedule(failure, number)?;
             let mut trace = Trace::record(self.test, self.programs, &plan)?;
             // Shrinking has removed most calls that succeed.
             if trace.property() == Some(AVAILABILITY) && failure.property() != Some(AVAILABILITY) {
                 trace.verdict = Verdict::vacuous(Skip::NotApplicable, "too few calls succeed");
             }
-            Ok(Trace { from: format!("schedule {number}"), ..trace })
+            let origin = failure.processor.if_foreign().map(|it| format!(" of a trace from {it}"));
+            Ok(Trace { from: format!("schedule {number}{}", origin.unwrap_or_default()), ..trace })
         };
         let mut error = None;
         in_order(self.jobs, numbers.len(), &Progress::hidden(), run, |result| match result {
@@ -159,8 +165,15 @@ impl<T: Reschedule> Replayer<'_, T> {
     /// Runs the plan of `saved` under its own schedule and as many others as its `share` needs, up
     /// to the first that fails. The plan must fit the test.
     pub fn search(&self, saved: &Trace<T>, share: Option<Share>) -> Result<Search<T>, String> {
-        let for_lost = self.schedules_for_lost_points(&saved.plan)?;
-        let schedules = share.map_or(MEASURED, Share::needed).max(for_lost.unwrap_or(0));
+        let needed = share.map_or(MEASURED, Share::needed);
+        let has_site = |planned: &PlannedPreemption| planned.preemption.site.is_some();
+        let has_sites = T::movable_parts(&mut saved.plan.clone()).0.iter().any(has_site);
+        // The share was measured with the instructions of the trace's own processor.
+        let (least, for_lost) = match saved.processor.if_foreign() {
+            Some(_) => (if has_sites { SCHEDULES_MAX } else { MEASURED }, None),
+            None => (0, self.schedules_for_lost_points(&saved.plan)?),
+        };
+        let schedules = needed.max(least).max(for_lost.unwrap_or(0));
         let aimed = |trace: &Trace<T>| T::movable_parts(&mut trace.plan.clone()).1.len();
         let rank =
             |trace: &Trace<T>| (trace.has_failed(), self.test.has_evidence(trace), aimed(trace));

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::outside::Outside;
 use super::plan::Plan;
+use super::processor::Processor;
 use super::settings::Settings;
 use super::verdict::{Stop, Verdict, WITHIN_LIMITS};
 
@@ -74,6 +75,8 @@ pub struct Execution<T: Test> {
 pub struct Trace<T: Test> {
     /// Where the run comes from, for a heading: its seed, and whether it was shrunk.
     pub from: String,
+    #[serde(default, skip_serializing_if = "Processor::is_default")]
+    pub processor: Processor,
     pub verdict: Verdict,
     pub plan: T::Plan,
     pub run: T::Run,
@@ -99,13 +102,15 @@ impl<T: Test> Trace<T> {
         let is_too_large = matches!(stop, Some(Stop::TooLarge(_)));
         let (from, verdict) = (format!("seed {}", plan.seed()), test.judge(&run, stop)?);
         let (verdict, outside_writes) = (outside.qualify(verdict), outside.written);
-        Ok(Trace { from, verdict, plan, run, inputs, work, outside_writes, is_too_large })
+        let stored = Trace::stored(from, verdict, plan, run);
+        Ok(Trace { inputs, work, outside_writes, is_too_large, ..stored })
     }
 
-    /// A trace with only the parts that a file stores.
+    /// A trace of this host, with only the parts that a file stores.
     pub fn stored(from: String, verdict: Verdict, plan: T::Plan, run: T::Run) -> Trace<T> {
         let (inputs, work, outside_writes, is_too_large) = Default::default();
-        Trace { from, verdict, plan, run, inputs, work, outside_writes, is_too_large }
+        let processor = Processor::HOST;
+        Trace { from, processor, verdict, plan, run, inputs, work, outside_writes, is_too_large }
     }
 
     /// Adds stacks to a violation that is about to be shown or saved.

@@ -15,6 +15,7 @@ use super::{Test, Trace};
 use crate::harness::limits::Limits;
 use crate::harness::local_paths::without_local_paths;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
+use crate::harness::processor::Processor;
 use crate::harness::settings::{RulesMarker, Settings};
 use crate::harness::share::Share;
 use crate::harness::store::{Format, Saved, Store};
@@ -49,6 +50,8 @@ pub struct File<P, R> {
     has_writeback: bool,
     /// Where the run comes from, for a heading: its seed, and whether it was shrunk.
     from: String,
+    #[serde(default, skip_serializing_if = "Processor::is_default")]
+    processor: Processor,
     verdict: Verdict,
     settings: Settings,
     plan: P,
@@ -110,6 +113,7 @@ impl Store for Test {
             supervisor_revision: Some(number_of(self.revision.supervisor())),
             has_writeback: self.revision >= Revision::Writeback,
             from: trace.from.clone(),
+            processor: trace.processor,
             verdict: trace.verdict.clone(),
             settings: self.settings.clone(),
             plan: &trace.plan,
@@ -123,7 +127,7 @@ impl Store for Test {
         let limits = Limits::stored(file.memory_max, file.cpu_max);
         let File { command, digest, mode, from, verdict, settings, plan, run, share, .. } = file;
         let test = Test { revision, ..Test::new(command, settings, limits, mode)? };
-        let trace = Trace::stored(from, verdict, plan, run);
+        let trace = Trace { processor: file.processor, ..Trace::stored(from, verdict, plan, run) };
         let is_valid = trace.plan.is_valid()
             && trace.run.is_valid(&trace.plan)
             && trace.run.names == test.settings.node_names.first(trace.plan.nodes)

@@ -8,6 +8,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use seedbed_programs::harness::processor::Processor;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -17,10 +18,6 @@ use crate::report;
 
 /// The hidden subcommand that cargo gets as its runner.
 pub const RUNNER: &str = "print-invocation";
-const RUNNER_VARIABLES: [&str; 2] = [
-    "CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUNNER",
-    "CARGO_TARGET_X86_64_UNKNOWN_LINUX_MUSL_RUNNER",
-];
 /// The options of cargo that select targets. With any of them, it runs no documentation tests.
 const TARGET_OPTIONS: [&str; 10] = [
     "--all-targets",
@@ -103,11 +100,18 @@ fn messages<T: DeserializeOwned>(cargo: &mut Command) -> Result<Vec<T>, String> 
     Ok(lines.filter_map(|line| serde_json::from_slice(line).ok()).collect())
 }
 
-fn is_for_this_processor(executable: &Path) -> bool {
-    const X86_64: u8 = 62;
+/// The variables that give cargo a runner for this processor.
+fn runner_variables() -> [String; 2] {
+    let processor = std::env::consts::ARCH.to_uppercase();
+    ["GNU", "MUSL"]
+        .map(|library| format!("CARGO_TARGET_{processor}_UNKNOWN_LINUX_{library}_RUNNER"))
+}
+
+/// The fields of an ELF file that name its format, its word size and its processor.
+fn platform_of(executable: &Path) -> Option<([u8; 5], [u8; 2])> {
     let mut header = [0; 20];
-    let read = File::open(executable).and_then(|mut file| file.read_exact(&mut header));
-    read.is_ok() && header.starts_with(b"\x7fELF\x02") && header.ends_with(&[X86_64, 0])
+    File::open(executable).and_then(|mut file| file.read_exact(&mut header)).ok()?;
+    Some((*header.first_chunk()?, *header.last_chunk()?))
 }
 
 pub fn selects_targets(line: &CommandLine) -> bool {
@@ -122,8 +126,9 @@ pub fn build(line: &CommandLine) -> Result<Vec<Artifact>, String> {
     cargo.args(line.of_cargo.iter().filter(|word| *word != "--no-run")).stderr(Stdio::inherit());
     let all: Vec<Artifact> = messages(&mut cargo)?;
     let mut tests = all.iter().filter(|it| it.profile.test).filter_map(|it| it.executable.as_ref());
-    match tests.find(|executable| !is_for_this_processor(executable)) {
-        Some(other) => Err(format!("{} is not for Linux on x86-64", other.display())),
+    let own = platform_of("/proc/self/exe".as_ref());
+    match tests.find(|executable| platform_of(executable) != own) {
+        Some(other) => Err(format!("{} is not for Linux on {}", other.display(), Processor::HOST)),
         None => Ok(all),
     }
 }
@@ -134,14 +139,18 @@ pub fn invocations(line: &CommandLine) -> Result<Vec<Invocation>, String> {
     let runner = format!("/proc/{}/exe {RUNNER}", std::process::id());
     let mut cargo = cargo();
     cargo.arg("test").args((!selects_targets(line)).then_some("--tests"));
-    cargo.args(&line.of_cargo).args(&line.rest).envs(RUNNER_VARIABLES.map(|name| (name, &runner)));
+    cargo
+        .args(&line.of_cargo)
+        .args(&line.rest)
+        .envs(runner_variables().map(|name| (name, &runner)));
     messages(&mut cargo)
 }
 
 /// Acts as cargo's runner for the command `words`.
 pub fn print_invocation(words: &[String]) -> Result<u8, String> {
     let mut invocation = Invocation::of(words)?;
-    invocation.environment.retain(|(name, _)| !RUNNER_VARIABLES.contains(&name.as_str()));
+    let runners = runner_variables();
+    invocation.environment.retain(|(name, _)| !runners.contains(name));
     report::print_json(&serde_json::to_value(invocation).map_err(|error| error.to_string())?);
     Ok(0)
 }

@@ -30,6 +30,9 @@ impl Examination<'_> {
         let note = match &found.trace.verdict {
             Verdict::Violated(_) => return Ok(Some(found.trace)),
             Verdict::Incomplete { reason } => return Err(format!("{path}: {reason}")),
+            _ if let Some(processor) = saved.trace.processor.if_foreign() => {
+                Doubt::OtherProcessor { processor, schedules }.to_string()
+            }
             _ if found.has_lost_preemption => Doubt::LostPreemption { schedules }.to_string(),
             _ if !self.simulation.has_evidence(&found.trace) => {
                 "may miss its bug: no run gets to all its preemptions".to_owned()
