@@ -548,7 +548,7 @@ fn a_reduction_that_is_named_applies_to_a_scenario_that_has_none_by_default() {
 }
 
 #[test]
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn stress_finds_a_flaky_command_and_prints_its_replay() {
     let folder = temporary();
     let flaky = ["--", "sh", "-c", "test $(($$ % 2)) = 0 && sleep 1"];

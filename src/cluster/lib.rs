@@ -117,9 +117,9 @@
 //!
 //! # Platforms
 //!
-//! The supervisor needs Linux on x86-64, and permission to use ptrace. Elsewhere a test fails, and
-//! says why. To skip it there, give it the attribute
-//! `#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore)]`.
+//! The supervisor needs Linux on x86-64 or arm64, and permission to use ptrace. Elsewhere a test
+//! fails, and says why. To skip it there, give it the attribute
+//! `#[cfg_attr(not(target_os = "linux"), ignore)]`.
 
 mod case;
 mod client;

@@ -26,7 +26,12 @@ pub(crate) enum Tracer {}
 
 impl Tracer {
     pub fn new(_: WatchdogHandle) -> io::Result<Self> {
-        Err(io::Error::new(io::ErrorKind::Unsupported, "the supervisor needs Linux on x86-64"))
+        let need = "the supervisor needs Linux on x86-64 or arm64";
+        let remedy = match cfg!(target_os = "macos") {
+            true => ". Use a container, as \"On a Mac\" in seedbed's docs/containers.md shows",
+            false => "",
+        };
+        Err(io::Error::new(io::ErrorKind::Unsupported, format!("{need}{remedy}")))
     }
 
     pub fn record_stacks(&self) {}

@@ -7,7 +7,7 @@ use seedbed_cluster::{Client, Cluster, CrashTest, Fault, FileSystem};
 
 use crate::service::{PORT, ask, count, serve, short};
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "after a crash, the check panics"]
 fn a_config_survives_a_crash() {
@@ -42,7 +42,7 @@ fn replacing(syncs: [bool; 2]) -> CrashTest {
         .setup(|| fs::write("config", "old"))
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_replaced_file_needs_a_sync_of_itself_and_one_of_its_folder() {
     replacing([false, false]).without_power_loss().assert_holds();
@@ -52,7 +52,7 @@ fn a_replaced_file_needs_a_sync_of_itself_and_one_of_its_folder() {
     replacing([true, true]).file_system(FileSystem::Posix).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "the check can't fail"]
 fn a_crash_test_that_checks_nothing_is_vacuous() {
@@ -60,14 +60,14 @@ fn a_crash_test_that_checks_nothing_is_vacuous() {
         .assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "only a sample"]
 fn a_sample_of_the_points_does_not_pass() {
     replacing([true, true]).max_points(2).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_command_may_panic_at_a_disk_error_but_may_not_ignore_it() {
     let test = |handle: fn(io::Result<()>)| {
@@ -85,7 +85,7 @@ fn a_command_may_panic_at_a_disk_error_but_may_not_ignore_it() {
     test(drop).without_power_loss().assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_recovery_that_writes_in_place_fails_if_it_is_crashed() {
     let test = |rewrite: fn(&str) -> io::Result<()>| {
@@ -102,7 +102,7 @@ fn a_recovery_that_writes_in_place_fails_if_it_is_crashed() {
     test(|text| replace("config", text, [true; 2])).crash_recovery(2).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "give the store a relative path"]
 fn a_store_in_a_temporary_folder_gets_the_remedy() {
@@ -138,16 +138,16 @@ fn count_in_place(_: &str) -> String {
     count.to_string()
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_crash_falls_between_two_system_calls_unless_that_point_is_spared() {
     let cluster = || counter(count_in_place).faults([Fault::Crash]);
     cluster().simulate(0..8).assert_panics("a count is repeated");
     cluster().spare_point("write count, after truncate count").simulate(0..8).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_server_may_panic_at_a_disk_error_but_may_not_acknowledge_what_it_loses() {
     let ignores_errors = |_: &str| {
@@ -167,9 +167,9 @@ fn count_records(append: fn(&mut File, &[u8]) -> io::Result<()>) -> String {
     (count + 1).to_string()
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_server_must_complete_a_short_write() {
     let simulate = |handle| counter(handle).faults([Fault::DiskError]).simulate(0..8);
     simulate(|_| count_records(|file, bytes| file.write(bytes).map(drop)))
@@ -191,9 +191,9 @@ fn count_with_index(syncs_data: bool) -> String {
     (lengths[1] + 1).to_string()
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn the_disk_of_a_service_keeps_data_in_no_order() {
     // Preemptions would give each build other runs, and few runs lose just these bytes.
     let cluster = |handle| counter(handle).faults([Fault::PowerLoss]).preemptions(false);

@@ -1,5 +1,5 @@
 //! Start order, setups, workers, joins, upgrades, lost servers and the date.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(target_os = "linux")]
 
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, Instant, UNIX_EPOCH};

@@ -26,7 +26,7 @@ fn check_count(count: u64, last: u64) {
     assert!(count > last, "the count {count} follows {last}");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn counts_never_repeat() {
     let variant = env::var(VARIANT).unwrap_or_default();
@@ -58,7 +58,7 @@ fn counts_never_repeat() {
         .assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn no_update_is_lost() {
     let variant = env::var(VARIANT).unwrap_or_default();
@@ -75,7 +75,7 @@ fn no_update_is_lost() {
 }
 
 /// The variant names faults that make a request fail.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn each_request_is_answered() {
     let variant = env::var(VARIANT).unwrap_or_default();
@@ -157,7 +157,7 @@ fn after<'a>(message: &'a str, label: &str) -> &'a str {
     message.lines().find_map(|line| line.trim().strip_prefix(label)).expect(message).trim()
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
     let package = Package::new();
@@ -177,9 +177,9 @@ fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
     assert!(junit().contains("tests=\"1\" failures=\"0\" errors=\"0\""), "{}", junit());
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
     let digest = |seeds: &str, text: &str| {
         let output =
@@ -190,9 +190,9 @@ fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
     assert_eq!(digest("1..3", "no violation in 2 runs of the seeds 1..3"), sum);
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_replay_has_all_logs_and_the_variables_for_them() {
     let (package, fixed) = (Package::new(), "which no longer occurs");
     let message = package.find_bug(&[]);
@@ -230,9 +230,9 @@ fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {
     assert!(!earlier.contains("check_count") && earlier.contains("next_request"), "{earlier}");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_kept_failure_is_found_again_after_an_edit() {
     let package = Package::new();
     // With a seed that misses the bug, only a regression trace can show it.
@@ -275,7 +275,7 @@ fn a_kept_failure_is_found_again_after_an_edit() {
     package.expect(&[], false, "restore it from version control");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn kept_traces_are_read_wherever_cargo_puts_the_test_program() {
     let (package, elsewhere) = (Package::new(), Package::new());
@@ -307,9 +307,9 @@ fn a_test_fails_where_ptrace_is_refused() {
     assert!(!has_passed && output.contains("no cluster can run here"), "{output}");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_kept_race_is_found_although_its_function_is_gone() {
     let package = Package::new();
     let expect = |variables: &[(&str, &str)], passes: bool| {
@@ -334,9 +334,9 @@ fn a_kept_race_is_found_although_its_function_is_gone() {
     assert!(expect(&[], true).contains(warning));
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_saved_state_of_a_crash_test_is_checked_again_with_a_backtrace() {
     let package = Package::new();
     let run = |variables: &[(&str, &str)]| {
@@ -354,7 +354,7 @@ fn a_saved_state_of_a_crash_test_is_checked_again_with_a_backtrace() {
     }
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 #[test]
 #[ignore = "slow"]
 fn a_scripted_failure_is_shrunk_replayed_and_kept_with_its_traffic() {
@@ -392,9 +392,9 @@ fn a_scripted_failure_is_shrunk_replayed_and_kept_with_its_traffic() {
     expect(&[], true, "replayed: 1 regression trace");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_kept_trace_is_replayed_only_with_faults_that_the_cluster_has() {
     let package = Package::new();
     let expect = |variables: &[(&str, &str)], passes: bool, text: &str| {

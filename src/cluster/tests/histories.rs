@@ -94,9 +94,9 @@ async fn make_kv_call(next: KvCall, _: &str) {
     }
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn kv() {
     test(Kv, "linearizable", async |next, name| {
         assert!(!matches!(next, KvCall::Cas { .. }));
@@ -104,16 +104,16 @@ fn kv() {
     });
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn cas_kv() {
     test(CasKv, "linearizable", make_kv_call);
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn set() {
     test(Set, "linearizable", async |next, _| match next {
         SetCall::Add { element, reply } => {
@@ -125,7 +125,7 @@ fn set() {
     });
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn counter() {
     test(Counter, "linearizable", async |next, _| match next {
@@ -138,9 +138,9 @@ fn counter() {
     });
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn queue() {
     test(Queue, "linearizable", async |next, _| match next {
         QueueCall::Enqueue { value, reply } => {
@@ -152,7 +152,7 @@ fn queue() {
     });
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn lock() {
     test(Lock, "linearizable", async |next, name| {
@@ -168,9 +168,9 @@ fn lock() {
     });
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn unique_ids() {
     test(UniqueIds, "unique-ids", async |reply, _| {
         reply.returns(call::<u64>(json!(["add", 0, 1])).await.to_string());

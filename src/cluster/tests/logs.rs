@@ -1,5 +1,5 @@
 //! Logs have no colour codes.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(target_os = "linux")]
 
 use seedbed_cluster::{CrashTest, Program, Server};
 

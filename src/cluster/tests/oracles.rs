@@ -36,7 +36,7 @@ fn panics_at_three(request: &str) -> String {
     request.to_owned()
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_correct_service_holds_under_all_faults() {
     use Fault::*;
@@ -45,7 +45,7 @@ fn a_correct_service_holds_under_all_faults() {
     echo().clients(2, ask_in_each_step).faults(faults).simulate(0..5).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn the_panic_of_a_task_is_a_violation_unless_servers_may_catch_it() {
     let cluster = || with_server(panics_at_three).clients(1, ask_in_each_step);
@@ -56,7 +56,7 @@ fn the_panic_of_a_task_is_a_violation_unless_servers_may_catch_it() {
     cluster.simulate(SEED).assert_panics("at the start");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_panic_is_seen_although_the_service_sets_its_own_hook() {
     let cluster = short().servers(["s1"], PORT, async |node| {
@@ -68,7 +68,7 @@ fn a_panic_is_seen_although_the_service_sets_its_own_hook() {
     cluster.clients(1, ask_in_each_step).simulate(SEED).assert_panics("the third request");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no step after the recovery"]
 fn a_test_whose_clients_leave_before_the_recovery_is_vacuous() {
@@ -76,7 +76,7 @@ fn a_test_whose_clients_leave_before_the_recovery_is_vacuous() {
     cluster.rate(20.0).faults([Fault::Crash]).simulate(SEED).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn the_code_after_the_steps_runs_when_the_faults_have_ended() {
     let cluster = echo().faults([Fault::Crash]).clients(1, async |client| {
@@ -86,7 +86,7 @@ fn the_code_after_the_steps_runs_when_the_faults_have_ended() {
     cluster.simulate(SEED).assert_panics("the server is up");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_step_or_the_last_checks_must_end() {
     let with_step = |seconds| {
@@ -107,7 +107,7 @@ fn a_step_or_the_last_checks_must_end() {
     cluster.simulate(SEED).assert_violated("steps end");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_step_that_hangs_after_others_have_failed_does_not_end_either() {
     let cluster = echo().clients(1, async |mut client| {
@@ -121,7 +121,7 @@ fn a_step_that_hangs_after_others_have_failed_does_not_end_either() {
     cluster.simulate(SEED).assert_violated("steps end");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_server_must_serve_after_its_restart() {
     let cluster = short().faults([Fault::Crash]).servers(["s1"], PORT, async |node| {
@@ -136,7 +136,7 @@ fn a_server_must_serve_after_its_restart() {
     report.assert_violated("the cluster serves calls when it has no fault");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_server_must_not_return_unless_it_is_restarted() {
     let cluster = || {
@@ -149,7 +149,7 @@ fn a_server_must_not_return_unless_it_is_restarted() {
     cluster().restart_after_exit().simulate(SEED).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_server_must_outlive_its_last_client() {
     let cluster = short().blocking_servers(["s1"], PORT, |node| {
@@ -162,14 +162,14 @@ fn a_server_must_outlive_its_last_client() {
     cluster.simulate(SEED).assert_violated("nodes keep running");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn the_error_of_a_client_is_a_violation() {
     let cluster = echo().blocking_clients(1, |_| "no number".parse::<u8>().map(drop));
     cluster.simulate(SEED).assert_violated("clients exit with 0");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_client_may_be_a_command() {
     let with_end = |end: &str| {
@@ -180,7 +180,7 @@ fn a_client_may_be_a_command() {
     with_end("false").simulate(SEED).assert_violated("clients exit with 0");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn nodes_have_names_peers_and_variables() {
     let text = "[span{field}]=${debug}";
@@ -198,21 +198,21 @@ fn nodes_have_names_peers_and_variables() {
     cluster.simulate(SEED).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no step reports that it is ok"]
 fn a_test_without_a_successful_step_is_vacuous() {
     echo().blocking_clients(1, |client| client.for_each(drop)).simulate(0..2).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no step reports that it is ok"]
 fn a_test_whose_client_takes_no_step_is_vacuous() {
     echo().blocking_clients(1, |_| ()).simulate(0..2).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no partition is tested"]
 fn a_test_whose_fault_hits_nothing_is_vacuous() {
@@ -220,21 +220,21 @@ fn a_test_whose_fault_hits_nothing_is_vacuous() {
     cluster.faults([Fault::Partition]).simulate(0..2).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no node reports an assertion \"is misspelt\""]
 fn a_required_assertion_must_exist() {
     echo().clients(1, ask_in_each_step).require("is misspelt").simulate(SEED).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "expected a violation of \"steps end\""]
 fn a_pass_is_no_violation() {
     echo().clients(1, ask_in_each_step).simulate(SEED).assert_violated("steps end");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "s1 never gets ready"]
 fn a_server_that_never_listens_is_an_error() {
@@ -242,7 +242,7 @@ fn a_server_that_never_listens_is_an_error() {
     let _ = cluster.clients(1, ask_in_each_step).simulate(SEED);
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "before its closure begins"]
 fn a_test_that_fails_in_its_nodes_is_an_error() {
@@ -250,7 +250,7 @@ fn a_test_that_fails_in_its_nodes_is_an_error() {
     let _ = echo().clients(1, ask_in_each_step).simulate(SEED);
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_cluster_on_another_thread_is_refused() {
     let thread = std::thread::spawn(|| drop(Cluster::blocking_single(|| ()).simulate(SEED)));
@@ -260,7 +260,7 @@ fn a_cluster_on_another_thread_is_refused() {
 
 /// The supervisor makes further system calls for an `accept`, at an instruction that may have got a
 /// breakpoint while the thread was waiting.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_server_that_blocks_in_accept_can_be_preempted_there() {
     use std::io::{Read, Write};
@@ -279,7 +279,7 @@ fn a_server_that_blocks_in_accept_can_be_preempted_there() {
     cluster.rate(50.0).simulate(1..6).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no server has answered a client"]
 fn a_test_whose_steps_never_reach_a_server_is_vacuous() {
@@ -287,7 +287,7 @@ fn a_test_whose_steps_never_reach_a_server_is_vacuous() {
     cluster.simulate(SEED).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "no server has answered a client since its last start"]
 fn a_test_whose_client_hides_that_its_server_has_not_recovered_is_vacuous() {
@@ -308,7 +308,7 @@ fn a_test_whose_client_hides_that_its_server_has_not_recovered_is_vacuous() {
     cluster.faults([Fault::Crash]).simulate(SEED).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 #[should_panic = "the third request"]
 fn a_report_about_which_nothing_is_asserted_must_hold() {

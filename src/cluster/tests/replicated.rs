@@ -1,5 +1,5 @@
 //! A replicated register with elected leaders, under a script and an invariant.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(target_os = "linux")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

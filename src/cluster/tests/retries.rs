@@ -1,5 +1,5 @@
 //! A server that retries a refused system call makes its test incomplete, unless it serves.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(target_os = "linux")]
 
 use std::time::Duration;
 

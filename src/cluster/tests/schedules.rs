@@ -1,5 +1,5 @@
 //! What the seeds of a single node do to its threads: preemptions, wake-ups and time slices.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(target_os = "linux")]
 
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};

@@ -17,7 +17,7 @@ pub fn increment(counter: &Mutex<u8>, is_atomic: bool) {
     *guard = read + 1;
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_race_between_threads_is_found() {
     let cluster = |is_atomic| {
@@ -35,9 +35,9 @@ fn a_race_between_threads_is_found() {
     cluster(true).simulate(0..50).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
-#[cfg_attr(all(target_os = "linux", target_arch = "x86_64"), ignore = "slow")]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_race_between_tasks_is_found() {
     let cluster = |is_atomic| {
         Cluster::single(async move || {
@@ -56,7 +56,7 @@ fn a_race_between_tasks_is_found() {
     cluster(true).simulate(0..50).assert_holds();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn time_is_virtual_and_a_deadlock_is_a_violation() {
     let sleeps = Cluster::single(async || tokio::time::sleep(Duration::from_secs(25)).await);
@@ -68,14 +68,14 @@ fn time_is_virtual_and_a_deadlock_is_a_violation() {
     waits.simulate(0..1).assert_violated("steps end");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn an_error_is_a_violation() {
     let cluster = Cluster::blocking_single(|| Err::<(), _>("it fails"));
     cluster.simulate(0..1).assert_violated("clients exit with 0");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_closure_may_catch_a_panic_if_the_test_says_so() {
     let cluster = || {

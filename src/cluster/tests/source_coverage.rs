@@ -2,7 +2,7 @@
 //!
 //! An instrumented build would take minutes, so this program puts its own counters into LLVM's
 //! section. It is a program of its own, so that the other tests have no such section.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(target_os = "linux")]
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;

@@ -36,7 +36,7 @@ fn receive_nothing() {
     receiver.recv().unwrap();
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_deadlock_lists_where_each_thread_waits() {
     let cluster = Cluster::blocking_single(|| {
@@ -57,7 +57,7 @@ fn a_deadlock_lists_where_each_thread_waits() {
     assert!(!message.contains("step timeout") && !message.contains("run_test"), "{message}");
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_hang_may_end_while_a_server_sleeps() {
     let cluster = short().blocking_servers(["s1"], PORT, |node| {
@@ -69,7 +69,7 @@ fn a_hang_may_end_while_a_server_sleeps() {
     assert!(!expect(cluster, 0..1, &parts).contains("All threads wait"));
 }
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn a_preemption_has_its_stack_and_its_place_in_the_log() {
     let cluster = Cluster::blocking_single(|| {

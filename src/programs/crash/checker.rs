@@ -1,7 +1,7 @@
 //! Runs the check in a state, with the shortcuts that `docs/crash-speed.md` describes.
 
 mod shortcuts;
-#[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(test, target_os = "linux"))]
 mod tests;
 
 use std::collections::BTreeSet;

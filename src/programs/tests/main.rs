@@ -29,12 +29,12 @@ mod languages;
 mod machines;
 mod names;
 mod node;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 mod other_machines;
 mod pages;
 mod platforms;
 mod power_loss;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 #[path = "../../supervisor/tests/confine/profile.rs"]
 mod profile;
 mod races;
@@ -96,9 +96,9 @@ fn main() -> ExitCode {
         languages::all,
         machines::all,
         names::all,
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(target_os = "linux")]
         other_machines::all,
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(target_os = "linux"))]
         platforms::uncompiled,
         pages::all,
         power_loss::all,

@@ -21,7 +21,7 @@ fn trial((name, test): (&str, fn()), is_slow: bool) -> Trial {
     });
     match seedbed_supervisor::IS_SUPPORTED {
         true => trial.with_ignored_flag(is_slow),
-        false => trial.with_ignored_flag(true).with_kind("needs x86-64 Linux"),
+        false => trial.with_ignored_flag(true).with_kind("needs Linux"),
     }
 }
 

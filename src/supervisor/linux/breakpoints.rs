@@ -50,7 +50,7 @@ impl Breakpoints {
     /// The [code](Self::code) at `address`, if the instruction there can have a breakpoint.
     pub fn breakable_code(&self, tracee: Tracee, address: u64) -> Option<u64> {
         let bytes = self.read(tracee, address.checked_sub(1)?, 9).ok()?;
-        arch::is_breakable(&bytes).then(|| u64::from_le_bytes(bytes[1..].as_chunks().0[0]))
+        arch::is_breakable(address, &bytes).then(|| u64::from_le_bytes(bytes[1..].as_chunks().0[0]))
     }
 
     /// Whether the byte before `address` has the value of a prefix for atomic instructions.

@@ -25,10 +25,6 @@ const CLONE_EVENTS: [i32; 2] = [libc::PTRACE_EVENT_CLONE, libc::PTRACE_EVENT_FOR
 /// Makes the system call `number` in a process that has not yet run its first instruction.
 pub(super) fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> Result<u64> {
     let saved = Registers::of(tracee)?;
-    if !saved.has_64_bits() {
-        let remedy = "The supervisor runs only 64-bit programs";
-        return Err(TracerError::record("loading the program", Errno::ENOEXEC, Some(remedy)));
-    }
     let entry = saved.pc() as ptrace::AddressType;
     let code = ptrace::read(tracee.0, entry).of_tracer("ptrace(PTRACE_PEEKDATA)")?;
     tracee.write_code(saved.pc(), &SYSTEM_CALL).of_tracer("ptrace(PTRACE_POKEDATA)")?;

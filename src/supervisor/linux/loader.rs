@@ -30,7 +30,12 @@ pub(super) const MARK: u32 = 1;
 /// Checks that the tracer can reach a process that has just called `exec`, and gives it fixed
 /// addresses. Returns the bytes of address space that this has reserved.
 pub(super) fn take_over(tracee: Tracee) -> nix::Result<u64> {
-    let stack = Registers::of(tracee)?.sp();
+    let registers = Registers::of(tracee)?;
+    if !registers.has_64_bits() {
+        let remedy = "The supervisor runs only 64-bit programs";
+        return Err(TracerError::record("loading the program", Errno::ENOEXEC, Some(remedy)));
+    }
+    let stack = registers.sp();
     // Linux hides the memory of a process whose user may not read its executable.
     if ptrace::read(tracee.0, stack as ptrace::AddressType) == Err(Errno::EIO) {
         let remedy = "Make the executable readable for its user, or give seedbed `CAP_SYS_PTRACE`";

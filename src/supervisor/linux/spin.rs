@@ -110,7 +110,7 @@ fn go_round(
     reach: Reach<'_>,
     watched: &[u64],
 ) -> Result<std::result::Result<Round, Probe>> {
-    let mut round = Round::default();
+    let (mut round, mut has_sequence) = (Round::default(), false);
     loop {
         let registers = Registers::of(tracee)?;
         if round.states.first() == Some(&registers.state()) {
@@ -124,6 +124,10 @@ fn go_round(
                 && round.states.len() < reach.steps
         });
         let Some(instruction) = instruction else { return Ok(Err(Probe::Computes)) };
+        // The thread may have been interrupted within such a sequence, where no step ends again.
+        if instruction.begins_sequence() && !std::mem::replace(&mut has_sequence, true) {
+            round = Round::default();
+        }
         round.states.push(registers.state());
         let operand = instruction.operand_address(&registers);
         if let Some(address) = operand.filter(|_| instruction.is_atomic()) {

@@ -1,4 +1,5 @@
 //! The layout of the memory that the tracer shares with the vDSO and the shim inside a program.
+#![allow(dead_code, reason = "not every processor has the shim")]
 
 use std::ops::Range;
 

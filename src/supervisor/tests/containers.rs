@@ -16,6 +16,7 @@ use seedbed_supervisor::local::with_tracer;
 use seedbed_supervisor::{Failure, Launch, Process, Rules, availability};
 use syscalls::Sysno;
 
+use crate::arch::LOW_MAPPING;
 use crate::common::{check, guest, lines, run, shell, under_all_rules};
 use crate::machines::with_machines;
 use crate::profile::{Engine, confine, refuse};
@@ -123,7 +124,7 @@ fn a_program_may_use_up_its_descriptors() {
 #[ignore = "needs cpython"]
 fn old_calls_on_memory_have_the_same_results_as_outside() {
     use libc::{RLIMIT_AS, SYS_getrlimit, SYS_setrlimit};
-    let flags = libc::MAP_32BIT | libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
+    let flags = LOW_MAPPING | libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
     let launch = with_c_library(&[
         &format!("print([libc.mmap(None, 5000, 0, {flags}, -1, None) for _ in range(2)])"),
         "limit = (c_ulong * 2)(1 << 32, 1 << 32)",

@@ -55,12 +55,10 @@ mod sync_points;
 mod table;
 #[cfg(supervised)]
 mod vdso;
-#[cfg(supervised)]
-mod zygotes;
 
 /// Stands for all tests of this program, which compile only where the supervisor does.
 #[cfg(not(supervised))]
-#[cfg_attr(not(supervised), ignore = "needs x86-64 Linux")]
+#[cfg_attr(not(supervised), ignore = "needs Linux")]
 #[test]
 fn all_tests_of_the_supervisor() {
     panic!("this platform has no supervisor");

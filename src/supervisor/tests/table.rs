@@ -3,9 +3,13 @@
 use seedbed_supervisor::syscalls::{numbers, page};
 use syscalls::Sysno;
 
+use crate::arch::name_in_table;
+
 /// The calls of the crate `syscalls`, which is generated from Linux's sources, that a table lacks.
 fn missing(table: &[(i64, &str)]) -> Vec<Sysno> {
-    let is_listed = |call: &Sysno| table.contains(&(call.id().into(), call.name()));
+    let is_listed = |call: &Sysno| {
+        name_in_table(*call).is_none_or(|name| table.contains(&(call.id().into(), name)))
+    };
     Sysno::iter().filter(|call| !is_listed(call)).collect()
 }
 

@@ -14,10 +14,18 @@
 //!
 //! `flow` and `types` have what the functions of all folders return.
 
+#[cfg(target_arch = "aarch64")]
+mod aarch64;
+#[allow(dead_code, reason = "no processor has every variant")]
 mod flow;
+#[allow(dead_code, reason = "no processor has every variant")]
 mod types;
+#[cfg(target_arch = "x86_64")]
 mod x86_64;
 
+#[cfg(target_arch = "aarch64")]
+pub(super) use aarch64::*;
 pub(super) use flow::Flow;
 pub(super) use types::*;
+#[cfg(target_arch = "x86_64")]
 pub(super) use x86_64::*;

@@ -12,6 +12,8 @@ pub enum Successor {
     ByFlow,
     /// The instruction jumps to this address, or calls it.
     Target(u64),
+    /// The next instruction follows, unless this one leaves early for this address.
+    NextOr(u64),
     /// The instruction is invalid, or raises a signal.
     None,
     /// The bytes may be no instruction, but the padding after a call that does not return.
@@ -35,6 +37,7 @@ pub struct Decoded {
 }
 
 /// A table with the targets of an indirect jump. A target is `base` plus an entry times `scale`.
+#[derive(Clone, Copy)]
 pub struct JumpTable {
     pub address: u64,
     pub base: u64,

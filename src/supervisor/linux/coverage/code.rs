@@ -209,6 +209,10 @@ impl Code {
         match (flow, successor) {
             (_, Successor::None) => return false,
             (_, Successor::Target(address)) => self.reached.push(entry(address)),
+            (_, Successor::NextOr(exit)) => {
+                self.watch(target, entry(exit));
+                return true;
+            }
             (Flow::Branch(sides), _) => {
                 sides.into_iter().for_each(|it| self.watch(target, entry(it)))
             }

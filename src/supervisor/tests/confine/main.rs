@@ -22,5 +22,5 @@ fn main() -> Result<(), String> {
 
 #[cfg(not(supervised))]
 fn main() -> Result<(), String> {
-    Err("this command needs Linux on x86-64".to_owned())
+    Err("this command needs Linux on x86-64 or arm64".to_owned())
 }

@@ -20,8 +20,10 @@ use syscalls::Sysno::{self, *};
 const REFUSED_BY_BOTH: &[Sysno] = &[
     add_key, bpf, clock_settime, fanotify_init, io_uring_enter, io_uring_register, io_uring_setup,
     kcmp, migrate_pages, move_pages, perf_event_open, process_madvise, quotactl, request_key,
-    settimeofday, sysfs, userfaultfd, ustat,
+    settimeofday, userfaultfd,
 ];
+/// The further calls that both refuse, and that not every processor has.
+const OLD_CALLS: [&str; 2] = ["sysfs", "ustat"];
 #[rustfmt::skip]
 const REFUSED_BY_DOCKER: &[Sysno] = &[
     get_mempolicy, keyctl, mbind, mount, open_tree, pidfd_getfd, set_mempolicy, setns, syslog,
@@ -45,7 +47,8 @@ pub enum Engine {
 
 fn install(rules: BTreeMap<i64, Vec<SeccompRule>>, errno: Errno) {
     let refusal = SeccompAction::Errno(errno as u32);
-    let filter = SeccompFilter::new(rules, SeccompAction::Allow, refusal, TargetArch::x86_64);
+    let processor = TargetArch::try_from(std::env::consts::ARCH).unwrap();
+    let filter = SeccompFilter::new(rules, SeccompAction::Allow, refusal, processor);
     seccompiler::apply_filter(&BpfProgram::try_from(filter.unwrap()).unwrap()).unwrap();
 }
 
@@ -82,7 +85,12 @@ pub fn confine(engine: Engine) {
         }
         Engine::Podman => (REFUSED_BY_PODMAN, Errno::ENOSYS),
     };
-    refuse(&[REFUSED_BY_BOTH, own].concat(), errno);
+    let old = Vec::from_iter(OLD_CALLS.iter().flat_map(|name| name.parse()));
+    refuse(&[REFUSED_BY_BOTH, &old, own].concat(), errno);
+    let family = nix::libc::AF_VSOCK as u64;
+    let is_vsock = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Eq, family);
+    let is_vsock = SeccompRule::new(vec![is_vsock.unwrap()]).unwrap();
+    install([(socket.id().into(), vec![is_vsock])].into(), Errno::EPERM);
     let is_not = |value| SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, value);
     let is_other = SeccompRule::new(PERSONALITIES.map(|value| is_not(value).unwrap()).into());
     install([(personality.id().into(), vec![is_other.unwrap()])].into(), errno);

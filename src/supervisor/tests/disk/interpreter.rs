@@ -278,7 +278,14 @@ fn change_folder(words: &[&str]) -> io::Result<()> {
         ["create", path] => _ = File::create(path)?,
         ["creat", path] => {
             let path = CString::new(path)?;
-            let fd = syscall(libc::SYS_creat, &[path.as_ptr() as i64, 0o644])?;
+            let (path, flags) =
+                (path.as_ptr() as i64, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC);
+            let fd = match crate::arch::SYS_CREAT {
+                Some(number) => syscall(number, &[path, 0o644])?,
+                None => {
+                    syscall(libc::SYS_openat, &[libc::AT_FDCWD.into(), path, flags.into(), 0o644])?
+                }
+            };
             syscall(libc::SYS_close, &[fd])?;
         }
         ["tmpfile", bytes, path] => {

@@ -118,6 +118,11 @@ impl Instruction {
         }
     }
 
+    /// Whether one step from this instruction may execute several.
+    pub fn begins_sequence(&self) -> bool {
+        false
+    }
+
     /// Whether the instruction may use memory that [`Self::operand_address`] misses, besides the
     /// stack.
     pub fn has_hidden_operand(&self) -> bool {

@@ -35,8 +35,8 @@ pub const CLOCK_SOURCE: &str = "kvm-clock\n";
 pub const MODEL_FIELDS: &[&str] =
     &["vendor_id", "cpu family", "model", "model name", "stepping", "flags"];
 
-/// The fields of `/proc/cpuinfo` that follow the model, for the processor `index` of `count`.
-pub fn topology_fields(index: u8, count: u8) -> String {
+/// The further fields of `/proc/cpuinfo`, for the processor `index` of `count`.
+pub fn fixed_fields(index: u8, count: u8) -> String {
     format!(
         "cpu MHz\t\t: 1000.000\ncache size\t: 1024 KB\n\
          physical id\t: 0\nsiblings\t: {count}\ncore id\t\t: {index}\ncpu cores\t: {count}\n\

@@ -26,8 +26,9 @@ pub fn is_lock_prefix(byte: u8) -> bool {
     byte == LOCK_PREFIX
 }
 
-/// Whether an instruction can have a breakpoint. `bytes` has the byte before it, and then its code.
-pub fn is_breakable(bytes: &[u8]) -> bool {
+/// Whether the instruction at `address` can have a breakpoint. `bytes` has the byte before it, and
+/// then its code.
+pub fn is_breakable(_address: u64, bytes: &[u8]) -> bool {
     // glibc jumps over this prefix while there is one thread. With it, `int3` is illegal.
     let decoded = || Decoder::new(64, &[bytes, &[0; 8]].concat(), DecoderOptions::NONE).decode();
     bytes[0] != LOCK_PREFIX || bytes[1] == LOCK_PREFIX || decoded().is_invalid()

@@ -17,8 +17,8 @@ const CARRY_FLAG: u64 = 1;
 /// The flags that `rdrand` changes.
 const ARITHMETIC_FLAGS: u64 = 0x8d5;
 
-/// Whether programs get to see this `word` in a `field` of `/proc/cpuinfo`.
-pub fn is_shown_feature(_field: &str, word: &str) -> bool {
+/// Whether programs get to see this `word` in the copied fields of `/proc/cpuinfo`.
+pub fn is_shown_feature(word: &str) -> bool {
     !["rdrand", "rdseed"].contains(&word)
 }
 

@@ -114,15 +114,14 @@ fn cpuinfo(kernel: &mut Kernel) -> String {
     let host = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let mut model = String::new();
     for (name, value) in host.lines().map_while(|line| line.split_once(':')) {
-        let words =
-            value.split_whitespace().filter(|word| arch::is_shown_feature(name.trim(), word));
+        let words = value.split_whitespace().filter(|word| arch::is_shown_feature(word));
         if arch::MODEL_FIELDS.contains(&name.trim()) {
             let _ = writeln!(model, "{name}: {}", Vec::from_iter(words).join(" "));
         }
     }
     let count = kernel.processors;
     let processor =
-        |index| format!("processor\t: {index}\n{model}{}\n", arch::topology_fields(index, count));
+        |index| format!("processor\t: {index}\n{model}{}\n", arch::fixed_fields(index, count));
     (0..count).map(processor).collect()
 }
 

@@ -1,0 +1,107 @@
+//! Exclusive sequences, whose store fails after each stop of its thread.
+
+use std::arch::asm;
+use std::hint::black_box;
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::thread;
+use std::time::Duration;
+
+use seedbed_supervisor::local::{Coverage, with_tracer};
+use seedbed_supervisor::{Launch, Preemption, Rules, Site, SiteKind, Switch};
+
+use crate::common::{MS, guest, run};
+
+/// Replaces `expected` in `word` by `new`, and returns whether it has. There is only one attempt,
+/// as in `compare_exchange_weak`.
+#[inline(never)]
+fn try_exchange(word: &AtomicU32, expected: u32, new: u32) -> bool {
+    let mut status = 1_u32;
+    // SAFETY: the sequence is an atomic access to `word`.
+    unsafe {
+        asm!(
+            "ldaxr {old:w}, [{word}]",
+            "cmp {old:w}, {expected:w}",
+            "b.ne 2f",
+            "stlxr {status:w}, {new:w}, [{word}]",
+            "2:",
+            word = in(reg) word.as_ptr(),
+            expected = in(reg) expected,
+            new = in(reg) new,
+            old = out(reg) _,
+            status = inout(reg) status,
+        );
+    }
+    status == 0
+}
+
+/// A program that wakes a second thread when it gets a line, and counts to 5. That thread prints
+/// the count as soon as it runs.
+fn program() -> Launch {
+    let mut launch = guest(|| {
+        let counter: &AtomicU32 = Box::leak(Box::default());
+        let other = thread::spawn(|| {
+            thread::park();
+            println!("{}", counter.load(SeqCst));
+        });
+        for _ in std::io::stdin().lines() {
+            other.thread().unpark();
+            (0..black_box(5)).for_each(|old| while !try_exchange(counter, old, old + 1) {});
+        }
+    });
+    launch.rules = Rules::V5;
+    launch
+}
+
+/// The preemption points in `try_exchange`, and the number of passes through its sequence.
+fn covered(launch: &Launch) -> (Vec<Site>, u32) {
+    let cover = with_tracer(|tracer| {
+        let (mut process, mut coverage) = (tracer.spawn(launch).unwrap(), Coverage::default());
+        process.step_with_coverage(0, &mut coverage);
+        coverage.begin();
+        process.queue("");
+        assert_eq!(process.step_with_coverage(MS, &mut coverage).stdout, ["5"]);
+        let is_own = |site: &Site| site.function.iter().any(|it| it.ends_with("::try_exchange"));
+        let points = coverage.sync_points().into_iter().filter(|point| is_own(&point.site));
+        let passes = points.map(|point| point.passes).sum();
+        (coverage.sites().into_iter().filter(is_own).collect(), passes)
+    });
+    cover.unwrap()
+}
+
+#[test]
+fn a_sequence_is_one_atomic_instruction_that_succeeds_at_a_breakpoint() {
+    let launch = program();
+    let (sites, passes) = covered(&launch);
+    let [atomic, after] = &sites[..] else { panic!("{sites:#?}") };
+    assert_eq!((atomic.kind, after.kind), (SiteKind::Atomic, SiteKind::AfterAtomic));
+    assert_eq!((after.address - atomic.address, passes), (16, 5));
+    for (site, count) in [(atomic, "3"), (after, "4")] {
+        let output = with_tracer(|tracer| {
+            let mut process = tracer.spawn(&launch).unwrap();
+            process.step(0);
+            process.preempt(Preemption::new(Some(site.clone()), 3, 150));
+            process.queue("");
+            process.step(MS)
+        });
+        assert_eq!(output.unwrap().stdout, [count]);
+    }
+}
+
+/// The sequence leaves early in the first loop, and stores the same value in the second.
+#[test]
+fn a_thread_that_spins_through_a_sequence_waits() {
+    static TURN: AtomicU32 = AtomicU32::new(0);
+    let mut launch = guest(|| {
+        thread::spawn(|| {
+            for turn in [1, 2] {
+                thread::sleep(Duration::from_millis(10));
+                TURN.store(turn, SeqCst);
+            }
+        });
+        while !try_exchange(&TURN, 1, 1) {}
+        while try_exchange(&TURN, 1, 1) || TURN.load(SeqCst) == 1 {}
+    });
+    launch.rules = Rules::V5;
+    let switches = run(&launch).into_iter().flat_map(|output| output.switches);
+    assert_eq!(switches.filter(|it| matches!(it, Switch::Spins { .. })).count(), 2);
+}
