@@ -97,9 +97,11 @@ impl Breakpoints {
     ///
     /// Returns the wait status if the thread stops for another reason.
     pub fn step(&self, tracee: Tracee, address: u64) -> Result<Option<i32>> {
-        let Some(replaced) = self.replaced.get(&address) else { return arch::step(tracee) };
+        let Some(replaced) = self.replaced.get(&address) else {
+            return arch::step(tracee, address);
+        };
         tracee.write_code(address, replaced)?;
-        let other_stop = arch::step(tracee)?;
+        let other_stop = arch::step(tracee, address)?;
         // It fails if the process has ended.
         let _ = tracee.write_code(address, &BREAKPOINT);
         Ok(other_stop)

@@ -10,7 +10,7 @@ use nix::libc::*;
 use zerocopy::FromZeros;
 
 use super::Kernel;
-use super::processes::Image;
+use super::process::Image;
 use super::thread::{Action, Id, Syscall};
 use crate::linux::abi::Rlimit;
 use crate::linux::injection::with_thread;
@@ -24,10 +24,10 @@ const LOW_MAPPINGS: u64 = 0x4000_0000;
 impl Kernel {
     /// The bytes of address space that the program itself has mapped in the process of `thread`.
     pub(super) fn mapped_bytes(&self, thread: Id) -> u64 {
-        let thread = &self.threads[&thread];
+        let thread = &self.tasks.threads[&thread];
         let sizes = ProcFile::read(thread.tracee.0, "statm").into_text();
         let pages: u64 = sizes.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0);
-        (pages * page_size()).saturating_sub(self.processes[&thread.process].image.reserved)
+        (pages * page_size()).saturating_sub(self.tasks.processes[&thread.process].image.reserved)
     }
 
     /// Does the work of a `prlimit64` on `RLIMIT_AS`, for the thread `id` or for the caller if that

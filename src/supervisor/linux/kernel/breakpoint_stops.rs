@@ -60,7 +60,7 @@ impl Kernel {
         }
         let may_spin =
             is_needed && self.rules >= Rules::V5 && repetitions.are_suspicious(&registers);
-        let image = &mut self.processes.get_mut(&process).ok_or(nix::Error::ESRCH)?.image;
+        let image = &mut self.tasks.processes.get_mut(&process).ok_or(nix::Error::ESRCH)?.image;
         let breakpoints = &mut image.breakpoints;
         if !is_needed {
             breakpoints.remove(tracee, address);
@@ -99,18 +99,18 @@ impl Kernel {
     pub(super) fn prepare_breakpoints(&mut self, id: Id) -> Result<()> {
         self.renew_breakpoints();
         self.prepare_coverage(id)?;
-        let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
+        let thread = self.tasks.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
         let has_none = |address: &mut u64| {
-            !self.processes[&thread.process].image.breakpoints.contains(*address)
+            !self.tasks.processes[&thread.process].image.breakpoints.contains(*address)
         };
         thread.stopped_at.take_if(has_none);
         Ok(())
     }
 
     pub(super) fn coverage_of(&mut self, id: Id) -> Option<(&mut Executable, Target<'_>)> {
-        let coverage = self.coverage.as_mut()?;
-        let thread = self.threads.get(&id)?;
-        let image = &mut self.processes.get_mut(&thread.process)?.image;
+        let coverage = self.step.coverage.as_mut()?;
+        let thread = self.tasks.threads.get(&id)?;
+        let image = &mut self.tasks.processes.get_mut(&thread.process)?.image;
         let (breakpoints, unwinder, progress) =
             (&mut image.breakpoints, &mut image.unwinder, &mut image.coverage);
         let (tracee, handover) = (thread.tracee, thread.handover);
@@ -120,15 +120,16 @@ impl Kernel {
 
     /// Lets coverage follow the thread `id`, unless the program has never had another one.
     fn prepare_coverage(&mut self, id: Id) -> Result<()> {
-        let follows = |it: &Coverage| it.has_begun && !(it.skips_first_thread && id == self.root);
-        if !self.coverage.as_ref().is_some_and(follows)
-            || self.last_id == self.root
-            || self.has_shared_code()
+        let follows =
+            |it: &Coverage| it.has_begun && !(it.skips_first_thread && id == self.tasks.root);
+        if !self.step.coverage.as_ref().is_some_and(follows)
+            || self.tasks.last_id == self.tasks.root
+            || self.tasks.has_shared_code()
         {
             return Ok(());
         }
         let is_second = *self.first_covered.get_or_insert(id) != id;
-        self.coverage.iter_mut().for_each(|coverage| coverage.has_second_thread |= is_second);
+        self.step.coverage.iter_mut().for_each(|coverage| coverage.has_second_thread |= is_second);
         let number = self.thread(id)?.number_in_coverage;
         let (coverage, mut target) = self.coverage_of(id).ok_or(nix::Error::ESRCH)?;
         let number = number.map_or_else(|| coverage.add_thread(&mut target), Ok)?;

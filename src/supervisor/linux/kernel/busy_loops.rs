@@ -108,7 +108,7 @@ impl Kernel {
     pub(super) fn count_iteration(&mut self, id: Id, address: u64) -> Result<bool> {
         let Some(&index) = self.busy_loops.indices.get(&address) else { return Ok(false) };
         self.count_usage();
-        let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
+        let thread = self.tasks.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
         let iteration = self.scheduler.count_iteration(thread, self.clock.now());
         if iteration == Iteration::EndsSlice && thread.busy_loop.is_none() {
             thread.busy_loop = Some(index);
@@ -121,7 +121,7 @@ impl Kernel {
             if let Some(loops) = self.busy_loops.of_run.as_mut().filter(|it| it.is_on_trial(index))
             {
                 loops.observation = Some(Observation::Computes(index));
-                self.failure = Some(Failure::Spinning(self.cpu_max));
+                self.failure = Some(Failure::Spinning(self.step.cpu_max));
                 return Ok(true);
             }
         }
@@ -150,7 +150,7 @@ impl Kernel {
     /// probe if one is due. The first probe comes early if the program might reach one of its
     /// limits.
     pub(super) fn look_at_computation(&mut self, id: Id) -> Result<()> {
-        if self.rules < Rules::V5 || !self.has_contenders() {
+        if self.rules < Rules::V5 || !self.tasks.has_contenders() {
             return Ok(());
         }
         let state = &self.children.shared_state;
@@ -160,19 +160,19 @@ impl Kernel {
                 || self.is_ready(it)
                 || it.wake(&self.clock).is_some_and(|wake| wake <= self.clock.now() + SECOND)
         };
-        let own = self.threads[&id].process;
+        let own = self.tasks.threads[&id].process;
         let mut siblings =
-            self.threads.iter().filter(|(other, it)| **other != id && it.process == own);
+            self.tasks.threads.iter().filter(|(other, it)| **other != id && it.process == own);
         state.is_starving.store(siblings.any(|(_, it)| could_run(it)), Relaxed);
         let LoopHeads { of_run, computation, .. } = &mut self.busy_loops;
         let Some(moment) = of_run.as_ref().and_then(|it| it.moment_for_new_loop(self.clock.now()))
         else {
             return Ok(());
         };
-        let process = self.processes[&self.threads[&id].process].real;
+        let process = self.tasks.processes[&self.tasks.threads[&id].process].real;
         let now = Duration::from(clock_getcpuclockid(process)?.now()?);
         let spent = now.saturating_sub(*computation.first_cpu_time.get_or_insert(now));
-        let due = LOOP_TIME.min(self.cpu_max / 8) * 8_u32.saturating_pow(computation.probes);
+        let due = LOOP_TIME.min(self.step.cpu_max / 8) * 8_u32.saturating_pow(computation.probes);
         if spent >= due || computation.probes == 0 && state.is_memory_filling.load(Relaxed) {
             computation.probes += 1;
             computation.probe =
@@ -200,7 +200,7 @@ impl Kernel {
                 return Ok(None);
             };
             depth += change;
-            if let Some(status) = arch::step(tracee)? {
+            if let Some(status) = arch::step(tracee, registers.pc())? {
                 self.busy_loops.computation.probe =
                     Some(LoopProbe { moment, steps, depth, counts });
                 return Ok(Some(status));
@@ -211,14 +211,14 @@ impl Kernel {
             && loops.is_new(&site)
         {
             loops.observation = Some(Observation::Loop(site, moment));
-            self.failure = Some(Failure::Spinning(self.cpu_max));
+            self.failure = Some(Failure::Spinning(self.step.cpu_max));
         }
         Ok(None)
     }
 
     /// The site at `address` in the process of the thread `id`, if it can keep a breakpoint.
     fn loop_at(&mut self, id: Id, address: u64) -> Option<Site> {
-        let (tracee, process) = (self.threads[&id].tracee, self.threads[&id].process);
+        let (tracee, process) = (self.tasks.threads[&id].tracee, self.tasks.threads[&id].process);
         let image = &mut self.process(process).ok()?.image;
         image.breakpoints.instruction(tracee, address).filter(|it| it.flow() == Flow::Direct)?;
         let location =

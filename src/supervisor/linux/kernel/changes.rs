@@ -153,7 +153,7 @@ impl Kernel {
     pub(super) fn begin_changes(&self, call: &Syscall, kind: Option<DiskCall>) -> Vec<Change> {
         self.note_lookup(call);
         let has_use = self.devices.outside.is_some() || self.private_files().is_some();
-        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptors = &self.tasks.processes[&call.process].descriptors;
         let descriptor = |index: usize| descriptors.get(call.arguments()[index] as i32).ok();
         match kind.filter(|_| has_use && self.rules >= Rules::V4) {
             Some(DiskCall::ByPath) => return changes_of(call).unwrap_or_default(),

@@ -18,10 +18,10 @@ impl Kernel {
         let is_served =
             matches!(call.number(), libc::SYS_write | libc::SYS_futex | libc::SYS_nanosleep);
         // Coverage could not follow a thread through the shim.
-        if let Some(process) = self.processes.get_mut(&call.process)
+        if let Some(process) = self.tasks.processes.get_mut(&call.process)
             && is_served
             && !process.image.shims.is_empty()
-            && self.coverage.is_none()
+            && self.step.coverage.is_none()
         {
             let stops = process.image.stops.entry(call.registers.pc()).or_default();
             *stops = stops.saturating_add(1);
@@ -33,8 +33,8 @@ impl Kernel {
     }
 
     pub(super) fn allow_fast_calls(&mut self, id: Id) {
-        let thread = &self.threads[&id];
-        let process = &self.processes[&thread.process];
+        let thread = &self.tasks.threads[&id];
+        let process = &self.tasks.processes[&thread.process];
         if process.image.shims.is_empty() {
             return;
         }
@@ -48,7 +48,7 @@ impl Kernel {
             Event::Futex { address, .. } if call.process == thread.process => Some(address),
             _ => None,
         };
-        let waits = self.threads.values().filter_map(|other| other.waiting.as_ref());
+        let waits = self.tasks.threads.values().filter_map(|other| other.waiting.as_ref());
         let budget = FastPathBudget {
             streams: [may_capture(1, Stream::Stdout), may_capture(2, Stream::Stderr)],
             waiters: waits.filter_map(futex).collect(),
@@ -59,7 +59,7 @@ impl Kernel {
 
     pub(super) fn complete_fast_calls(&mut self, id: Id, process: Id) {
         let Some(served) = self.shim.take() else { return };
-        self.scheduler.count_served(self.threads.get_mut(&id), &served);
+        self.scheduler.count_served(self.tasks.threads.get_mut(&id), &served);
         self.usage.calls += u64::from(served.calls);
         self.usage.has_timer |= served.sleeps > 0;
         self.note_served_progress(id, &served);

@@ -165,11 +165,11 @@ impl Kernel {
 
     /// The file whose descriptor is the first argument of `call`.
     pub(super) fn file(&self, call: &Syscall) -> Result<Rc<File>> {
-        self.processes[&call.process].descriptors.get(call.arguments()[0] as i32)
+        self.tasks.processes[&call.process].descriptors.get(call.arguments()[0] as i32)
     }
 
     pub(super) fn file_events(&self, call: &Syscall, fd: i32, wanted: PollFlags) -> PollFlags {
-        match self.processes[&call.process].descriptors.get(fd) {
+        match self.tasks.processes[&call.process].descriptors.get(fd) {
             Ok(file) => file.events(wanted),
             Err(_) if fd < 0 => PollFlags::empty(),
             Err(_) => PollFlags::POLLNVAL,
@@ -186,7 +186,7 @@ impl Kernel {
             _ => second..=second,
         };
         // Processes may share their table.
-        for process in self.processes.values_mut() {
+        for process in self.tasks.processes.values_mut() {
             process.descriptors.forget(&closed);
         }
         self.releases += 1;
@@ -284,7 +284,7 @@ impl Kernel {
     pub(super) fn capture_bytes(&mut self, stream: Stream, bytes: &[u8]) {
         if stream == Stream::Stdout {
             self.note_activity();
-            self.refusal = None;
+            self.refusals.forget_last();
         }
         if let Some(inputs) = self.inputs_of_start() {
             inputs.record.borrow_mut().output.push((stream, bytes.to_vec()));

@@ -63,7 +63,7 @@ impl Kernel {
 
     fn futex_waiters(&self, process: Id, futex: u64, bits: u32, count: usize) -> Vec<Id> {
         let mut waiters = Vec::new();
-        for (call, wait) in self.threads.values().flat_map(|thread| &thread.waiting) {
+        for (call, wait) in self.tasks.threads.values().flat_map(|thread| &thread.waiting) {
             if let Event::Futex { address, bitset } = wait.event
                 && (call.process, address) == (process, futex)
                 && bitset & bits != 0
@@ -113,7 +113,7 @@ impl Kernel {
             matches!(wait.event, Event::Futex { .. })
                 && call.tracee.read_int(address) != Ok(expected as i32)
         };
-        let others = self.threads.values_mut().filter(|thread| thread.process != process);
+        let others = self.tasks.threads.values_mut().filter(|thread| thread.process != process);
         let mut woken = others.filter_map(|thread| thread.waiting.take_if(has_changed));
         woken.try_for_each(|(call, _)| call.answer(0))
     }

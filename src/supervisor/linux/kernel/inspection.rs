@@ -12,9 +12,10 @@ const STACKS_MAX: usize = 500;
 
 impl Kernel {
     fn snapshot(&self, id: Id) -> Snapshot {
-        let thread = &self.threads[&id];
-        let vdso = self.processes.get(&thread.process).map_or(0, |process| process.image.shared);
-        Snapshot::take(thread.tracee, self.number_of(id), vdso)
+        let thread = &self.tasks.threads[&id];
+        let vdso =
+            self.tasks.processes.get(&thread.process).map_or(0, |process| process.image.shared);
+        Snapshot::take(thread.tracee, self.tasks.number_of(id), vdso)
     }
 
     /// Notes where the output is, and perhaps the stack of the stopped `thread`, which is given by
@@ -25,7 +26,7 @@ impl Kernel {
             if snapshots.len() == STACKS_MAX {
                 snapshots.remove(0);
             }
-            snapshots.push(self.snapshot(self.root + thread.cast_signed()));
+            snapshots.push(self.snapshot(self.tasks.root + thread.cast_signed()));
             self.snapshots = Some(snapshots);
         }
     }
@@ -39,10 +40,12 @@ impl Kernel {
         };
         match &wait.event {
             &Event::Futex { address, .. } => {
-                let mut siblings = self.threads.iter().filter(|it| it.1.process == thread.process);
+                let mut siblings =
+                    self.tasks.threads.iter().filter(|it| it.1.process == thread.process);
                 let joined = siblings.find(|(_, other)| other.exit_futex == address);
-                joined
-                    .map_or(Awaited::Futex(address), |(id, _)| Awaited::Thread(self.number_of(*id)))
+                joined.map_or(Awaited::Futex(address), |(id, _)| {
+                    Awaited::Thread(self.tasks.number_of(*id))
+                })
             }
             Event::Files(files) if !files.is_empty() => {
                 Awaited::Descriptors(files.iter().map(|(descriptor, _)| *descriptor).collect())
@@ -62,7 +65,7 @@ impl Kernel {
     pub fn waiting_threads(kernels: &[(usize, &Kernel)]) -> Vec<(usize, WaitingThread)> {
         let (mut snapshots, mut threads) = (Vec::new(), Vec::new());
         for &(index, kernel) in kernels {
-            for (id, thread) in &kernel.threads {
+            for (id, thread) in &kernel.tasks.threads {
                 snapshots.push(kernel.snapshot(*id));
                 threads.push((index, kernel, thread));
             }

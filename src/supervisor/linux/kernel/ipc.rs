@@ -88,7 +88,7 @@ impl Kernel {
             }
             (IpcKind::Semaphores, GETPID) => {
                 let real = checked(call.execute(call.number(), &[])?)?;
-                Ok(Action::Executed(self.virtual_id(real as i32).into()))
+                Ok(Action::Executed(self.tasks.virtual_id(real as i32).into()))
             }
             (_, IPC_SET)
             | (IpcKind::Segment, SHM_LOCK | SHM_UNLOCK)
@@ -100,7 +100,7 @@ impl Kernel {
     /// Takes the real times and ids out of the status at `address`, whose object has `key`.
     fn translate_ipc_status(&self, call: &Syscall, address: u64, key: i32) -> Result<()> {
         let time = |real: i64| if real == 0 { 0 } else { EPOCH / SECOND };
-        let process = |real: i32| self.virtual_id(real);
+        let process = |real: i32| self.tasks.virtual_id(real);
         let perm = IpcPerm { key, seq: 0, ..call.tracee.read_value(address)? };
         match kind_of(call) {
             IpcKind::Segment => {

@@ -73,7 +73,7 @@ impl Kernel {
     /// Lets the thread of `call` fall behind the others before the call is handled, if a lag is
     /// due. Returns whether it does.
     pub(super) fn lags_before(&mut self, call: &Syscall) -> Result<bool> {
-        let (now, has_others) = (self.clock.now(), self.threads.len() > 1);
+        let (now, has_others) = (self.clock.now(), self.tasks.threads.len() > 1);
         let jitter = self.jitter.as_mut().filter(|_| has_others);
         let Some(until) = jitter.and_then(|jitter| jitter.lag_at(now)) else { return Ok(false) };
         let thread = self.thread(call.thread)?;

@@ -92,7 +92,7 @@ impl Kernel {
         if i32::from(call.tracee.read_value::<i16>(lock)?) != libc::F_UNLCK
             && let real @ 1.. = call.tracee.read_int(owner)?
         {
-            call.tracee.write_int(owner, self.virtual_id(real))?;
+            call.tracee.write_int(owner, self.tasks.virtual_id(real))?;
         }
         Ok(0)
     }
@@ -148,7 +148,9 @@ impl Kernel {
         *flags |= libc::O_NONBLOCK as u64;
         let result = call.execute(call.number(), &arguments)?;
         match checked(result) {
-            Ok(fd) => self.processes[&call.process].descriptors.get(fd as i32)?.set_flags(asked)?,
+            Ok(fd) => {
+                self.tasks.processes[&call.process].descriptors.get(fd as i32)?.set_flags(asked)?
+            }
             Err(Errno::ENXIO) => return Ok(self.retry_later()),
             Err(_) => {}
         }

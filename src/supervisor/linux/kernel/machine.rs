@@ -71,7 +71,7 @@ impl Kernel {
             && flags as i32 & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == 0;
         if !is_private_code {
             return Ok(Action::Pass);
-        } else if self.last_id != self.root {
+        } else if self.tasks.last_id != self.tasks.root {
             self.pending.note_library();
         }
         let all = patches::of(&call.tracee.descriptor_path(fd as i32));

@@ -1,11 +1,11 @@
 //! The part of Linux that is emulated for one program.
 //!
 //! This file has the state. `scheduler` picks threads, `run_loop` and `stops` run them, and
-//! `preemptions` carries out the pending preemptions. `thread` and `descriptors` have the state of
-//! threads and of open files, and `fast_calls` directs the shim. `syscalls` has the table of all
-//! system calls, `points` finds those at which faults can strike, and `guards` keeps the program
-//! within the tracer's reach. `reads` records the inputs of a run, and `zygote` clones its start.
-//! The other modules handle one family of calls each.
+//! `preemptions` carries out the pending preemptions. `tasks` has all threads and processes, and
+//! `thread`, `process` and `descriptors` have the state of each one. `fast_calls` directs the shim.
+//! `syscalls` has the table of all system calls, `points` finds those at which faults can strike,
+//! and `guards` keeps the program within the tracer's reach. `reads` records the inputs of a run,
+//! and `zygote` clones its start. The other modules handle one family of calls each.
 
 mod address_space;
 mod attribute_requests;
@@ -33,6 +33,7 @@ mod points;
 mod polls;
 mod post_mortem;
 mod preemptions;
+mod process;
 mod process_files;
 mod processes;
 mod reads;
@@ -47,12 +48,13 @@ mod signals;
 mod splice;
 mod stops;
 mod syscalls;
+mod tasks;
 mod thread;
 mod timers;
 mod user_ids;
 mod zygote;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::process::Child;
@@ -89,13 +91,14 @@ use files::Streams;
 use jitter::Jitter;
 use network::Sockets;
 use pending::PendingPreemptions;
+use process::{Image, Process};
 use process_files::ProcessFile;
-use processes::{Image, Process, Zombie};
 use retries::Retries;
 use scheduler::Scheduler;
 use signal_files::SignalFile;
-use syscalls::Refusal;
+use syscalls::Refusals;
 pub(crate) use syscalls::page;
+use tasks::Tasks;
 use thread::{Id, Thread};
 use timers::{Timer, TimerId};
 pub(super) use zygote::{Zygote, ZygoteRequest};
@@ -115,6 +118,28 @@ pub(super) struct Step<'a> {
     /// The CPU time that the step may take.
     pub cpu_max: Duration,
     pub busy_loops: &'a mut Option<BusyLoops>,
+}
+
+/// What the caller has sent to the program since the last step, apart from the text of lines.
+#[derive(Default)]
+struct Arrivals {
+    /// Whether a line, the end of the input or a signal has arrived.
+    has_input: bool,
+    /// The signals for the first process.
+    signals: Vec<i32>,
+}
+
+/// The state that lasts for one step.
+#[derive(Default)]
+struct CurrentStep {
+    /// The host's processor on which threads run.
+    cpu: usize,
+    /// The CPU time that the step may take.
+    cpu_max: Duration,
+    /// The preemptions, resumptions and spins so far, for `Output::switches`.
+    switches: Vec<Switch>,
+    /// The caller's coverage, if the step has one.
+    coverage: Option<Coverage>,
 }
 
 /// The emulated kernel of one program: its threads, processes, clock, timers and scheduler.
@@ -137,28 +162,18 @@ pub(super) struct Kernel {
     clock: Clock,
     shim: Shim,
     streams: Streams,
-    threads: BTreeMap<Id, Thread>,
-    processes: BTreeMap<Id, Process>,
-    zombies: Vec<Zombie>,
+    tasks: Tasks,
     /// The program's timers, by their process and their id in it.
     timers: BTreeMap<(Id, TimerId), Timer>,
     signal_files: Vec<SignalFile>,
     process_files: Vec<ProcessFile>,
-    /// The signals that the caller has sent to the first process since the last step.
-    queued_signals: Vec<i32>,
-    /// The virtual id of the program's first process, whose end is the program's end.
-    root: Id,
-    /// The virtual id of the newest thread.
-    last_id: Id,
+    arrivals: Arrivals,
     /// The random generator for the random bytes that the program gets.
     entropy: ChaCha8Rng,
     scheduler: Scheduler,
     /// The delays of threads and syncs, if the machine has them.
     jitter: Option<Jitter>,
-    /// Whether a line was queued since the last step.
-    has_input: bool,
-    /// The host's processor on which threads run in this step.
-    cpu: usize,
+    step: CurrentStep,
     /// Whether the call that Linux is about to run may end all threads of the process.
     may_end_process: bool,
     /// A counter of the events that may have released a file lock, closed a socket or opened a
@@ -166,18 +181,9 @@ pub(super) struct Kernel {
     releases: u64,
     pending: PendingPreemptions,
     busy_loops: LoopHeads,
-    /// The preemptions, resumptions and spins of this step, for `Output::switches`.
-    switches: Vec<Switch>,
-    /// The caller's coverage, during a step that has one.
-    coverage: Option<Coverage>,
     /// The first thread that coverage has followed.
     first_covered: Option<Id>,
-    /// The CPU time that one step may take.
-    cpu_max: Duration,
-    /// The last refused system call, while it may still explain a failure of the program.
-    refusal: Option<Refusal>,
-    /// The names of the calls that were in `refusal` at some point of this step.
-    refused_calls: BTreeSet<&'static str>,
+    refusals: Refusals,
     denials: Denials,
     retries: Retries,
     usage: Usage,
@@ -234,11 +240,14 @@ impl Drop for Kernel {
     /// file may keep for a later program.
     fn drop(&mut self) {
         self.note_hang();
-        self.processes.values().for_each(|process| source_coverage::collect(Tracee(process.real)));
+        self.tasks
+            .processes
+            .values()
+            .for_each(|process| source_coverage::collect(Tracee(process.real)));
         if self.has_lost_power {
             return;
         }
-        for process in Vec::from_iter(self.processes.keys().copied()) {
+        for process in Vec::from_iter(self.tasks.processes.keys().copied()) {
             self.release_robust_futexes(process, None);
         }
     }
@@ -278,9 +287,9 @@ impl Kernel {
         let trapped = [syscalls::trapped(launch.rules, &devices), guards::trapped(reserved > 0)];
         loader::install_traps(tracee, trapped, launch.rules)?;
         let mut kernel = Self::new(launch, devices, children, Streams::of(child)?)?;
-        let root = kernel.root;
-        kernel.threads.insert(root, Thread::new(tracee, root));
-        kernel.processes.insert(root, Process::new(tracee.0, root - 1, [root; 2]));
+        let root = kernel.tasks.root;
+        kernel.tasks.threads.insert(root, Thread::new(tracee, root));
+        kernel.tasks.processes.insert(root, Process::new(tracee.0, root - 1, [root; 2]));
         kernel.inputs = inputs;
         kernel.prepare_image(root, reserved)?;
         Ok(kernel)
@@ -309,29 +318,20 @@ impl Kernel {
             shim: Shim::new(Rc::clone(&shared)),
             shared,
             streams,
-            threads: BTreeMap::new(),
-            processes: BTreeMap::new(),
-            zombies: Vec::new(),
+            tasks: Tasks::new(root),
             timers: BTreeMap::new(),
             signal_files: Vec::new(),
             process_files: Vec::new(),
-            queued_signals: Vec::new(),
-            root,
-            last_id: root,
+            arrivals: Arrivals::default(),
             scheduler: Scheduler::new(launch.rules, entropy.next_u64()),
             entropy,
-            has_input: false,
-            cpu: 0,
+            step: CurrentStep::default(),
             may_end_process: false,
             releases: 0,
             pending: PendingPreemptions::new(launch.rules),
             busy_loops: LoopHeads::default(),
-            switches: Vec::new(),
-            coverage: None,
             first_covered: None,
-            cpu_max: launch.cpu_max,
-            refusal: None,
-            refused_calls: BTreeSet::new(),
+            refusals: Refusals::default(),
             denials: Denials::default(),
             retries: Retries::default(),
             usage: Usage::default(),
@@ -355,21 +355,26 @@ impl Kernel {
 
     pub fn queue(&mut self, line: &str) {
         self.streams.queue(line);
-        self.has_input = true;
+        self.arrivals.has_input = true;
     }
 
     pub fn end_input(&mut self) {
         self.streams.is_input_complete = true;
-        self.has_input = true;
+        self.arrivals.has_input = true;
     }
 
     pub fn queue_signal(&mut self, signal: i32) {
-        self.queued_signals.push(signal);
-        self.has_input = true;
+        self.arrivals.signals.push(signal);
+        self.arrivals.has_input = true;
     }
 
     pub fn step(&mut self, step: Step<'_>, mut coverage: Option<&mut Coverage>) -> Output {
-        (self.cpu, self.cpu_max) = (step.cpu, step.cpu_max);
+        self.step = CurrentStep {
+            cpu: step.cpu,
+            cpu_max: step.cpu_max,
+            switches: Vec::new(),
+            coverage: coverage.as_deref_mut().map(std::mem::take),
+        };
         self.clock.set_offset(step.clock_offset);
         self.clock.advance_to(step.now);
         if self.cloned_thread.is_none() {
@@ -377,10 +382,9 @@ impl Kernel {
         }
         let has_pending_events =
             self.devices.interface.as_ref().is_some_and(Interface::has_pending_events);
-        if std::mem::take(&mut self.has_input) || has_pending_events {
+        if std::mem::take(&mut self.arrivals.has_input) || has_pending_events {
             self.note_activity();
         }
-        self.coverage = coverage.as_deref_mut().map(std::mem::take);
         self.pending.begin_step();
         self.busy_loops.of_run = step.busy_loops.take();
         self.busy_loops.of_run.iter_mut().for_each(|loops| loops.steps += 1);
@@ -393,27 +397,29 @@ impl Kernel {
             });
             None
         });
+        if self.failure.is_none() {
+            self.tasks.assert_invariants();
+        }
         *step.busy_loops = self.busy_loops.of_run.take();
         self.inputs.iter().for_each(|inputs| inputs.end_start());
-        if let Some((borrowed, extended)) = coverage.zip(self.coverage.take()) {
+        if let Some((borrowed, extended)) = coverage.zip(self.step.coverage.take()) {
             *borrowed = extended;
         }
         if self.rules >= Rules::V3 && matches!(self.failure, Some(Failure::Exited(_))) {
             self.streams.capture.end_line();
         }
         let wake = wake.map(Time::unsigned_nanos);
-        let unsupported_call = self.refusal.map(|refusal| refusal.name);
         Output {
             wake,
             failure: self.failure.clone(),
-            unsupported_call,
-            refused_calls: std::mem::take(&mut self.refused_calls),
-            switches: std::mem::take(&mut self.switches),
+            unsupported_call: self.refusals.last(),
+            refused_calls: self.refusals.take(),
+            switches: std::mem::take(&mut self.step.switches),
             denials: self.denials.recent(),
             usage: self.devices.calls_max.map(|_| self.usage).unwrap_or_default(),
             retried_call: self.retries.retried_call(),
             point: self.stopped.as_ref().map(|(_, point)| point.clone()),
-            has_other_processes: self.processes.keys().any(|id| *id != self.root),
+            has_other_processes: self.tasks.processes.keys().any(|id| *id != self.tasks.root),
             ..self.streams.capture.take()
         }
     }
@@ -444,7 +450,7 @@ impl Kernel {
 
     /// The generator from which the running thread takes random bytes.
     fn entropy(&mut self) -> &mut ChaCha8Rng {
-        let thread = Some(self.number_of(self.current));
+        let thread = Some(self.tasks.number_of(self.current));
         self.usage.newest_random_thread = self.usage.newest_random_thread.max(thread);
         &mut self.entropy
     }
@@ -456,10 +462,10 @@ impl Kernel {
     }
 
     fn thread(&mut self, id: Id) -> nix::Result<&mut Thread> {
-        self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)
+        self.tasks.threads.get_mut(&id).ok_or(nix::Error::ESRCH)
     }
 
     fn process(&mut self, id: Id) -> nix::Result<&mut Process> {
-        self.processes.get_mut(&id).ok_or(nix::Error::ESRCH)
+        self.tasks.processes.get_mut(&id).ok_or(nix::Error::ESRCH)
     }
 }

@@ -71,7 +71,7 @@ impl Kernel {
 
     /// The point of a `call` that writes to `file`. A copy from the end of a file has none.
     fn point_of_write(&self, call: &Syscall, file: &File) -> Option<Point> {
-        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptors = &self.tasks.processes[&call.process].descriptors;
         let is_empty = self.disk_follows_linux() && length_of_copy(call, descriptors) == Some(0);
         self.point_on(CallKind::Write, file).filter(|_| !is_empty)
     }
@@ -85,7 +85,7 @@ impl Kernel {
             SYS_splice => 2,
             _ => return None,
         };
-        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptors = &self.tasks.processes[&call.process].descriptors;
         let file = descriptors.get(call.arguments()[index] as i32).ok()?;
         if file.kind() == S_IFREG && matches!(call.number(), SYS_sendfile | SYS_splice) {
             return self.point_of_write(call, &file);
@@ -108,7 +108,7 @@ impl Kernel {
     pub(super) fn point_of_disk_call(&self, call: &Syscall, kind: DiskCall) -> Option<Point> {
         // A sync changes nothing before its wait ends, and other threads may promise more by then.
         let ends_sync = call.deadline.is_some() || self.devices.disk.is_none();
-        let written = || written_file(call, &self.processes[&call.process].descriptors);
+        let written = || written_file(call, &self.tasks.processes[&call.process].descriptors);
         match (kind, call.number()) {
             (DiskCall::ByPath, _) => self.point_of_request(call),
             (DiskCall::Write, _) if call.deadline.is_some() => {
@@ -175,7 +175,7 @@ impl Kernel {
         let point = find(self, call).map(Arc::new);
         self.devices.disk.iter().for_each(|disk| disk.recorder().note_point(point.clone()));
         let Some(point) = point else { return Ok(None) };
-        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptors = &self.tasks.processes[&call.process].descriptors;
         match observer.decide(&point, &|| extent(call, point.kind, descriptors)) {
             Decision::Shorten(length) => self.shorten(call, length).map(|()| None),
             Decision::Proceed => Ok(None),

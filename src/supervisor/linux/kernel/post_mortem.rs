@@ -25,13 +25,14 @@ fn panic_function_in(region: Region) -> Option<u64> {
 impl Kernel {
     /// Writes a core file of the program's first process, and returns the path of its executable.
     pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
-        self.write_core_of(self.root, path)
+        self.write_core_of(self.tasks.root, path)
     }
 
     /// Writes a core file of the process of `thread`, in which a debugger selects that thread.
     fn write_core_of(&self, thread: Id, path: &Path) -> io::Result<PathBuf> {
-        let process = self.threads.get(&thread).ok_or(io::ErrorKind::NotFound)?.process;
-        let mut threads = Vec::from_iter(self.threads_of(process).map(|(id, it)| (*id, it.tracee)));
+        let process = self.tasks.threads.get(&thread).ok_or(io::ErrorKind::NotFound)?.process;
+        let mut threads =
+            Vec::from_iter(self.tasks.threads_of(process).map(|(id, it)| (*id, it.tracee)));
         let position = threads.iter().position(|(id, _)| *id == thread).unwrap_or(0);
         threads[..=position].rotate_right(1);
         let written = core_file::write(path, &threads);
@@ -54,7 +55,8 @@ impl Kernel {
 
     /// Notes that the program is given up. Its newest thread is seldom that of a mere wrapper.
     pub(super) fn note_hang(&self) {
-        if let Some((newest, _)) = self.threads.last_key_value().filter(|_| self.failure.is_none())
+        if let Some((newest, _)) =
+            self.tasks.threads.last_key_value().filter(|_| self.failure.is_none())
         {
             self.note_moment(*newest, Moment::Hang);
         }
@@ -62,10 +64,10 @@ impl Kernel {
 
     /// Sets the breakpoints at Rust's panics, if the caller has asked for core files.
     pub(super) fn watch_panics(&mut self) {
-        if self.devices.core_files.is_none() || self.has_shared_code() {
+        if self.devices.core_files.is_none() || self.tasks.has_shared_code() {
             return;
         }
-        for process in self.processes.values_mut() {
+        for process in self.tasks.processes.values_mut() {
             let (tracee, image) = (Tracee(process.real), &mut process.image);
             let mut files = regions(tracee).into_iter().filter(Region::is_code_of_file);
             image.panic_function = files.find_map(panic_function_in);

@@ -34,7 +34,7 @@ impl Kernel {
 
     /// Sets the breakpoints of preemptions and of busy loops again, if code may lack them.
     pub(super) fn renew_breakpoints(&mut self) {
-        if self.pending.has_new_code() && !self.has_shared_code() {
+        if self.pending.has_new_code() && !self.tasks.has_shared_code() {
             self.set_breakpoints_in_loops();
             self.watch_panics();
             let mut pending =
@@ -46,15 +46,15 @@ impl Kernel {
 
     /// Sets breakpoints at the instructions that stand for `site`, and returns their addresses.
     pub(super) fn set_breakpoints_at(&mut self, site: &Site) -> Vec<u64> {
-        let is_in_place = self.processes.values().any(|process| {
+        let is_in_place = self.tasks.processes.values().any(|process| {
             process.image.breakpoints.code(Tracee(process.real), site.address) == Some(site.code)
         });
         let locations = match is_in_place {
             true => vec![Location { address: site.address, code: site.code }],
-            false => sites::find(site, self.processes.values().map(|it| Tracee(it.real))),
+            false => sites::find(site, self.tasks.processes.values().map(|it| Tracee(it.real))),
         };
-        if !self.has_shared_code() {
-            for process in self.processes.values_mut() {
+        if !self.tasks.has_shared_code() {
+            for process in self.tasks.processes.values_mut() {
                 for &Location { address, code } in &locations {
                     let (tracee, breakpoints) =
                         (Tracee(process.real), &mut process.image.breakpoints);
@@ -69,25 +69,19 @@ impl Kernel {
         locations.iter().map(|location| location.address).chain(recorded).collect()
     }
 
-    /// Whether the child of a `vfork` shares its parent's memory, and so would run into the
-    /// parent's breakpoints.
-    pub(super) fn has_shared_code(&self) -> bool {
-        self.threads.values().any(|thread| thread.held_by.is_some())
-    }
-
     fn remove_unused_breakpoints(&mut self) {
         // With coverage, an unused breakpoint is removed when a thread gets there.
         let is_unused =
             |address: &u64| self.first_covered.is_none() && !self.busy_loops.is_at(*address);
         for address in self.pending.take_unused().into_iter().filter(is_unused) {
-            for process in self.processes.values_mut() {
+            for process in self.tasks.processes.values_mut() {
                 process.image.breakpoints.remove(Tracee(process.real), address);
             }
         }
     }
 
     pub(super) fn awaits_write_to_preempt(&self) -> bool {
-        self.threads.len() > 1 && self.pending.awaits(Occasion::Write)
+        self.tasks.threads.len() > 1 && self.pending.awaits(Occasion::Write)
     }
 
     /// Counts `occasion` for a thread with these `callers`. Returns the preemption that is due, if
@@ -99,7 +93,7 @@ impl Kernel {
     ) -> Option<Preemption> {
         let due = self.pending.count(occasion, callers);
         self.remove_unused_breakpoints();
-        due.filter(|_| self.threads.len() > 1)
+        due.filter(|_| self.tasks.threads.len() > 1)
     }
 
     pub(super) fn preempt(
@@ -117,21 +111,17 @@ impl Kernel {
         }
         let until = self.clock.now() + MICROSECOND.times(by.delay.into());
         self.thread(id)?.priority = Priority::Preempted { until };
-        self.note_switch(Switch::Preempted { thread: self.number_of(id), by, descriptor });
+        self.note_switch(Switch::Preempted { thread: self.tasks.number_of(id), by, descriptor });
         Ok(())
-    }
-
-    pub(super) fn number_of(&self, thread: Id) -> u32 {
-        (thread - self.root).cast_unsigned()
     }
 
     pub(super) fn note_switch(&mut self, switch: Switch) {
         let is_needed = self.rules >= Rules::V5 && matches!(switch, Switch::Preempted { .. });
-        if is_needed || self.switches.len() < SWITCHES_MAX {
+        if is_needed || self.step.switches.len() < SWITCHES_MAX {
             if let Switch::Preempted { thread, .. } = switch {
                 self.inspect_preempted(thread);
             }
-            self.switches.push(switch);
+            self.step.switches.push(switch);
         }
     }
 

@@ -12,7 +12,7 @@ use nix::{Result, libc};
 
 use super::Kernel;
 use super::descriptors::File;
-use super::signals::SignalInfo;
+use super::process::SignalInfo;
 use super::thread::{Action, Id, Position, Syscall};
 use crate::disk::path_of;
 
@@ -30,7 +30,7 @@ impl Kernel {
         let [id, flags, ..] = call.arguments().map(|argument| argument as i32);
         if id <= 0 || flags & !libc::O_NONBLOCK != 0 {
             return Err(Errno::EINVAL);
-        } else if !self.exists(id) {
+        } else if !self.tasks.exists(id) {
             return Err(Errno::ESRCH);
         }
         let fd = self.create_process_file(call, id, flags, Position::BeforeCall)?;
@@ -51,7 +51,7 @@ impl Kernel {
         let (fd, near, far) = self.create_pair(call, flags | libc::SOCK_CLOEXEC, position)?;
         let (inode, far) = (near.status.st_ino, File::new(far)?);
         self.process_files.push(ProcessFile { process, inode, far });
-        if !self.processes.contains_key(&process) {
+        if !self.tasks.processes.contains_key(&process) {
             self.show_exit(process);
         }
         Ok(fd)
@@ -68,14 +68,14 @@ impl Kernel {
     /// The process for which the caller's descriptor `fd` stands; `None` if that process has been
     /// waited for.
     pub(super) fn process_of_file(&self, call: &Syscall, fd: i32) -> Result<Option<Id>> {
-        let file = self.processes[&call.process].descriptors.get(fd)?;
+        let file = self.tasks.processes[&call.process].descriptors.get(fd)?;
         if let Some(process) = self.process_of_directory(&file) {
-            return Ok(Some(process).filter(|id| self.exists(*id)));
+            return Ok(Some(process).filter(|id| self.tasks.exists(*id)));
         }
         let status = file.status;
         let is_socket = status.st_mode & libc::S_IFMT == libc::S_IFSOCK;
         let file = self.process_files.iter().find(|it| is_socket && it.inode == status.st_ino);
-        Ok(Some(file.ok_or(Errno::EBADF)?.process).filter(|id| self.exists(*id)))
+        Ok(Some(file.ok_or(Errno::EBADF)?.process).filter(|id| self.tasks.exists(*id)))
     }
 
     /// The process whose directory in the machine's own `/proc` is `file`, if it is one.
@@ -90,7 +90,7 @@ impl Kernel {
             return Err(Errno::EINVAL);
         }
         let process = self.process_of_file(call, fd)?.ok_or(Errno::ESRCH)?;
-        if self.processes.contains_key(&process) {
+        if self.tasks.processes.contains_key(&process) {
             let info = SignalInfo { number, code: libc::SI_USER, sender: call.process, value: 0 };
             self.send_signal(process, None, info)?;
         }

@@ -3,7 +3,6 @@
 //! To Linux every process is a child of the tracer, which can thus reap them all. The tree that the
 //! program sees, with its groups, zombies and `SIGCHLD`, is emulated.
 
-use std::collections::BTreeMap;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
@@ -13,130 +12,22 @@ use nix::unistd::Pid;
 use zerocopy::{FromZeros, IntoBytes};
 
 use super::Kernel;
-use super::descriptors::Descriptors;
 use super::futex::ANY_BIT;
-use super::signals::SignalInfo;
+use super::process::Process;
+use super::process::SignalInfo;
+use super::tasks::{INIT, Zombie};
 use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
 use crate::core_files::Moment;
-use crate::linux::abi::{Rusage, Sigaction, SiginfoHead};
+use crate::linux::abi::{Rusage, SiginfoHead};
 use crate::linux::arch::libc;
 use crate::linux::arch::{Registers, reorder_clone_arguments};
-use crate::linux::breakpoints::Breakpoints;
-use crate::linux::callers::Unwinder;
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, loader, source_coverage, sys};
-use crate::time::Time;
 use crate::{Failure, Rules};
 
 /// The most threads that all processes of a program have together.
 const THREADS_MAX: usize = 4096;
-/// The id of the process that orphans see as their parent.
-const INIT: Id = 1;
-
-/// The emulated kernel's state of one running process.
-pub(super) struct Process {
-    /// The id by which Linux knows the process.
-    pub real: Pid,
-    pub descriptors: Descriptors,
-    pub image: Image,
-    pub parent: Id,
-    /// The virtual id of the process group.
-    pub group: Id,
-    /// The virtual id of the session.
-    pub session: Id,
-    /// The reading of the monotonic clock at which the process was created.
-    pub started: Time,
-    /// The signal that the process gets when its parent ends, or 0.
-    death_signal: i32,
-    /// Whether the process adopts the orphans among its descendants.
-    pub is_subreaper: bool,
-    /// The sender and the code of each signal that was last sent to the process, by the signal's
-    /// number.
-    pub signals: BTreeMap<i32, SignalInfo>,
-}
-
-/// The tracer's changes to a process since its last `exec`.
-#[derive(Default)]
-pub(super) struct Image {
-    /// The address at which the process has the memory that it shares with the tracer.
-    pub shared: u64,
-    /// The bytes of address space that the tracer has reserved, for the sake of fixed addresses.
-    pub reserved: u64,
-    /// Whether the process would be undumpable without the tracer.
-    pub seems_undumpable: bool,
-    /// The handler that the program has installed for `SIGSEGV`.
-    pub segv_handler: Option<Sigaction>,
-    /// Whether a `SIGSEGV` has been delivered to the process.
-    pub has_had_segv: bool,
-    /// The addresses at which the process has mapped the shim.
-    pub shims: Vec<u64>,
-    /// For each address after a system call that the shim could serve, the number of stops there.
-    pub stops: BTreeMap<u64, u32>,
-    pub breakpoints: Breakpoints,
-    /// The address of the breakpoint at Rust's panics, if they get core files.
-    pub panic_function: Option<u64>,
-    pub unwinder: Unwinder,
-    pub coverage: coverage::Progress,
-}
-
-impl Process {
-    pub fn new(real: Pid, parent: Id, [group, session]: [Id; 2]) -> Self {
-        let (descriptors, image) = (Descriptors::of(real), Image::default());
-        let (started, death_signal, is_subreaper, signals) = Default::default();
-        Self {
-            real,
-            descriptors,
-            image,
-            parent,
-            group,
-            session,
-            started,
-            death_signal,
-            is_subreaper,
-            signals,
-        }
-    }
-
-    /// The state of this process for a copy of it, which has the id `real`.
-    pub fn cloned_as(&self, real: Pid) -> Self {
-        let Image { has_had_segv, ref stops, .. } = self.image;
-        let (descriptors, signals) = (Descriptors::of(real), self.signals.clone());
-        let mut clone = Self { real, descriptors, signals, image: Image::default(), ..*self };
-        clone.set_image(Image { has_had_segv, stops: stops.clone(), ..self.image.forked() });
-        clone
-    }
-
-    pub fn set_image(&mut self, image: Image) {
-        self.descriptors.shared = image.shared;
-        self.image = image;
-    }
-}
-
-impl Image {
-    /// The image of a child that `fork` creates.
-    fn forked(&self) -> Image {
-        let Image { shared, reserved, seems_undumpable, segv_handler, .. } = *self;
-        Image {
-            shared,
-            reserved,
-            seems_undumpable,
-            segv_handler,
-            shims: self.shims.clone(),
-            ..Image::default()
-        }
-    }
-}
-
-/// A process that has ended, and for which its parent has not waited.
-#[derive(Clone, Copy)]
-pub(super) struct Zombie {
-    pub id: Id,
-    parent: Id,
-    group: Id,
-    /// The wait status with which the process has ended.
-    status: i32,
-}
 
 impl Zombie {
     fn signal(&self) -> SignalInfo {
@@ -149,20 +40,6 @@ impl Zombie {
 }
 
 impl Kernel {
-    pub(super) fn threads_of(&self, process: Id) -> impl Iterator<Item = (&Id, &Thread)> {
-        self.threads.iter().filter(move |(_, thread)| thread.process == process)
-    }
-
-    /// Whether `selector`, the first argument of a `kill` or `waitpid` by the process `caller`,
-    /// selects `process`, which is in `group`.
-    pub(super) fn selects(&self, caller: Id, selector: Id, process: Id, group: Id) -> bool {
-        match selector {
-            -1 => process != caller,
-            0 => group == self.processes[&caller].group,
-            _ => selector == process || selector == -group,
-        }
-    }
-
     pub(super) fn clone_task(&mut self, call: &mut Syscall) -> Result<Action> {
         let [first, second, third, fourth, fifth, _] = call.arguments();
         let [flags, stack, parent_tid, child_tid, tls] = match call.number() {
@@ -171,7 +48,7 @@ impl Kernel {
             _ => reorder_clone_arguments([first, second, third, fourth, fifth]),
         };
         let has = |flag: i32| flags & flag as u64 != 0;
-        if self.threads.len() >= THREADS_MAX {
+        if self.tasks.threads.len() >= THREADS_MAX {
             return Err(Errno::EAGAIN);
         }
         if !has(libc::CLONE_THREAD) {
@@ -191,9 +68,9 @@ impl Kernel {
             return Ok(Action::Executed(real));
         }
         let tracee = Tracee(Pid::from_raw(real as i32));
-        self.last_id += 1;
+        self.tasks.last_id += 1;
         self.usage.further_threads += 1;
-        let id = self.last_id;
+        let id = self.tasks.last_id;
         let mut thread = Thread::new(tracee, call.process);
         thread.apparent_ids = self.thread(call.thread)?.apparent_ids;
         if !has(libc::CLONE_THREAD) {
@@ -202,13 +79,13 @@ impl Kernel {
             let mut child = Process::new(tracee.0, call.process, [parent.group, parent.session]);
             child.set_image(parent.image.forked());
             child.started = self.clock.read(libc::CLOCK_MONOTONIC);
-            self.processes.insert(id, child);
+            self.tasks.processes.insert(id, child);
             thread.process = id;
         }
         if has(libc::CLONE_CHILD_CLEARTID) {
             thread.exit_futex = child_tid;
         }
-        self.threads.insert(id, thread);
+        self.tasks.threads.insert(id, thread);
         call.registers.with_result(0).with_memory_of(first_stop(tracee)?).store(tracee)?;
         if has(libc::CLONE_PARENT_SETTID) {
             call.tracee.write_int(parent_tid, id)?;
@@ -241,10 +118,10 @@ impl Kernel {
 
     pub(super) fn after_exec(&mut self, process: Id) -> Result<()> {
         let tracee = Tracee(self.process(process)?.real);
-        let ids = self.threads.get(&process).and_then(|thread| thread.apparent_ids);
+        let ids = self.tasks.threads.get(&process).and_then(|thread| thread.apparent_ids);
         let apparent_ids = ids.map(|both| both.map(|ids| Ids { saved: ids.effective, ..ids }));
-        self.forget_threads(process);
-        self.threads.insert(process, Thread { apparent_ids, ..Thread::new(tracee, process) });
+        self.tasks.forget_threads(process);
+        self.tasks.threads.insert(process, Thread { apparent_ids, ..Thread::new(tracee, process) });
         self.timers.retain(|(owner, id), _| *owner != process || !matches!(id, TimerId::Posix(_)));
         self.process(process)?.descriptors.forget(&(0..=u32::MAX));
         self.releases += 1;
@@ -252,13 +129,6 @@ impl Kernel {
         self.prepare_image(process, loader::take_over(tracee)?)?;
         self.pending.note_new_code();
         Ok(())
-    }
-
-    fn forget_threads(&mut self, process: Id) {
-        self.threads.retain(|_, thread| thread.process != process);
-        for thread in self.threads.values_mut() {
-            thread.held_by.take_if(|child| *child == process);
-        }
     }
 
     pub(super) fn exit_thread(&mut self, call: &mut Syscall) -> Result<Action> {
@@ -279,7 +149,7 @@ impl Kernel {
     /// Waits until the dying `thread` is gone. The first thread of a process goes only with its
     /// process.
     pub(super) fn reap(&mut self, thread: Id) -> Result<()> {
-        while self.threads.contains_key(&thread) {
+        while self.tasks.threads.contains_key(&thread) {
             let (real, status) = sys::wait_in(self.children.group)?;
             if !libc::WIFSTOPPED(status) {
                 self.note_death(real, status)?;
@@ -288,70 +158,41 @@ impl Kernel {
         Ok(())
     }
 
-    /// The nearest subreaper among the process `id` and its ancestors, or else `INIT`.
-    fn reaper_from(&self, id: Id) -> Id {
-        let mut ancestors =
-            std::iter::successors(Some(id), |id| Some(self.processes.get(id)?.parent));
-        let is_subreaper = |id: &Id| self.processes.get(id).is_some_and(|it| it.is_subreaper);
-        ancestors.find(is_subreaper).unwrap_or(INIT)
-    }
-
     pub(super) fn note_death(&mut self, real: Pid, status: i32) -> Result<()> {
-        self.threads.retain(|_, thread| thread.tracee.0 != real);
-        let ended = self.processes.extract_if(.., |_, process| process.real == real).next();
+        self.tasks.threads.retain(|_, thread| thread.tracee.0 != real);
+        let ended = self.tasks.processes.extract_if(.., |_, process| process.real == real).next();
         let Some((id, Process { parent, group, .. })) = ended else { return Ok(()) };
         self.children.shared_state.processes().remove(&real);
         self.releases += 1;
-        self.forget_threads(id);
+        self.tasks.forget_threads(id);
         self.timers.retain(|(owner, _), _| *owner != id);
-        let reaper = self.reaper_from(parent);
-        let orphans = Vec::from_iter(self.zombies.extract_if(.., |zombie| zombie.parent == id));
+        let reaper = self.tasks.reaper_from(parent);
+        let orphans =
+            Vec::from_iter(self.tasks.zombies.extract_if(.., |zombie| zombie.parent == id));
         for zombie in orphans.into_iter().filter(|_| reaper != INIT) {
-            self.zombies.push(Zombie { parent: reaper, ..zombie });
+            self.tasks.zombies.push(Zombie { parent: reaper, ..zombie });
             self.send_signal(reaper, None, zombie.signal())?;
         }
         self.show_exit(id);
         let mut death_signals = Vec::new();
-        for (orphan, process) in self.processes.iter_mut().filter(|(_, it)| it.parent == id) {
+        for (orphan, process) in self.tasks.processes.iter_mut().filter(|(_, it)| it.parent == id) {
             process.parent = reaper;
             death_signals.push((*orphan, process.death_signal));
         }
-        if id == self.root {
+        if id == self.tasks.root {
             self.failure = Some(Failure::from_status(ExitStatus::from_raw(status)));
         } else if parent != INIT {
             let zombie = Zombie { id, parent, group, status };
-            self.zombies.push(zombie);
+            self.tasks.zombies.push(zombie);
             self.send_signal(parent, None, zombie.signal())?;
         }
         for (orphan, number) in death_signals {
             let info = SignalInfo { number, code: libc::SI_USER, sender: id, value: 0 };
-            if self.processes.contains_key(&orphan) && self.failure.is_none() {
+            if self.tasks.processes.contains_key(&orphan) && self.failure.is_none() {
                 self.send_signal(orphan, None, info)?;
             }
         }
         Ok(())
-    }
-
-    /// Whether `parent` has a running child that `selector`, as in `waitpid`, selects.
-    pub(super) fn has_child(&self, parent: Id, selector: Id) -> bool {
-        let mut children = self.processes.iter().filter(|(_, child)| child.parent == parent);
-        children.any(|(id, child)| self.selects(parent, selector, *id, child.group))
-    }
-
-    /// The virtual id of the running process with the real id `real`, or 0 if there is none.
-    pub(super) fn virtual_id(&self, real: i32) -> Id {
-        self.processes.iter().find(|(_, it)| it.real.as_raw() == real).map_or(0, |(id, _)| *id)
-    }
-
-    /// Whether the process `id` runs, or has ended and has not been waited for.
-    pub(super) fn exists(&self, id: Id) -> bool {
-        self.processes.contains_key(&id) || self.zombies.iter().any(|zombie| zombie.id == id)
-    }
-
-    pub(super) fn find_zombie(&self, parent: Id, selector: Id) -> Option<usize> {
-        self.zombies.iter().position(|zombie| {
-            zombie.parent == parent && self.selects(parent, selector, zombie.id, zombie.group)
-        })
     }
 
     pub(super) fn wait_for_child(&mut self, call: &mut Syscall) -> Result<Action> {
@@ -369,8 +210,8 @@ impl Kernel {
             },
         };
         let (parent, selector, options) = (call.process, selector as Id, options as i32);
-        let Some(index) = self.find_zombie(parent, selector) else {
-            return if !self.has_child(parent, selector) {
+        let Some(index) = self.tasks.find_zombie(parent, selector) else {
+            return if !self.tasks.has_child(parent, selector) {
                 Err(Errno::ECHILD)
             } else if options & libc::WNOHANG != 0 {
                 call.tracee
@@ -380,9 +221,9 @@ impl Kernel {
                 Ok(Action::wait_for(Event::Child(selector)))
             };
         };
-        let zombie = self.zombies[index];
+        let zombie = self.tasks.zombies[index];
         if options & libc::WNOWAIT == 0 {
-            self.zombies.remove(index);
+            self.tasks.zombies.remove(index);
         }
         call.tracee.write_int(status, zombie.status)?;
         call.tracee.write_value(info, &zombie.signal().siginfo())?;

@@ -121,12 +121,13 @@ impl Kernel {
     /// from thread to thread, so a wait counts only if no thread polls between its retries.
     pub(super) fn note_waits_between_retries(&mut self) {
         let streaks = &mut self.retries.0;
-        streaks.retain(|id, _| self.threads.contains_key(id));
+        streaks.retain(|id, _| self.tasks.threads.contains_key(id));
         let is_busy = |(id, streak): (&Id, &Streak)| {
-            streak.since_wait >= REFUSALS_REPORTED && self.threads[id].waiting.is_none()
+            streak.since_wait >= REFUSALS_REPORTED && self.tasks.threads[id].waiting.is_none()
         };
         if !streaks.iter().any(is_busy) {
-            let waiting = streaks.iter_mut().filter(|(id, _)| self.threads[id].waiting.is_some());
+            let waiting =
+                streaks.iter_mut().filter(|(id, _)| self.tasks.threads[id].waiting.is_some());
             waiting.for_each(|(_, streak)| streak.since_wait = 0);
         }
     }

@@ -30,13 +30,14 @@ fn listed_futexes(tracee: Tracee) -> Vec<u64> {
 
 impl Kernel {
     pub(super) fn holds_robust_futexes(&self, process: Id) -> bool {
-        self.threads_of(process).any(|(_, thread)| !listed_futexes(thread.tracee).is_empty())
+        self.tasks.threads_of(process).any(|(_, thread)| !listed_futexes(thread.tracee).is_empty())
     }
 
     /// Marks the robust futexes that `thread` holds, or without one all threads of `process`, as
     /// abandoned, and wakes their waiters. The threads must be about to end.
     pub(super) fn release_robust_futexes(&mut self, process: Id, thread: Option<Id>) {
-        let dying = self.threads_of(process).filter(|(id, _)| thread.is_none_or(|it| it == **id));
+        let dying =
+            self.tasks.threads_of(process).filter(|(id, _)| thread.is_none_or(|it| it == **id));
         for (id, tracee) in Vec::from_iter(dying.map(|(id, thread)| (*id, thread.tracee))) {
             for futex in listed_futexes(tracee) {
                 let Ok(value) = tracee.read_value::<u32>(futex) else { continue };

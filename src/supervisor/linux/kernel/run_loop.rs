@@ -3,7 +3,6 @@
 use nix::Result;
 
 use super::scheduler::reset_priority;
-use super::syscalls::Refusal;
 use super::thread::{Action, Event, Id, Priority, Syscall, Thread, Wait};
 use super::{Kernel, locks, syscalls};
 use crate::linux::coverage::Handover;
@@ -24,7 +23,7 @@ impl Kernel {
         if let Some(id) = self.cloned_thread.take() {
             self.run_thread(id)?;
         } else {
-            self.scheduler.begin_step(&mut self.threads);
+            self.scheduler.begin_step(&mut self.tasks.threads);
             self.note_waits_between_retries();
         }
         let mut ready = Vec::new();
@@ -40,21 +39,29 @@ impl Kernel {
             self.expire_timers()?;
             self.interrupt_waits()?;
             ready.clear();
-            ready.extend(self.threads.keys().filter(|id| self.is_ready(&self.threads[id])));
+            ready.extend(
+                self.tasks.threads.keys().filter(|id| self.is_ready(&self.tasks.threads[id])),
+            );
             if !ready.is_empty() {
                 let horizon = match ready[..] {
                     [only] => self.next_wake(Some(only)).unwrap_or(Time::MAX),
                     _ => Time::ZERO,
                 };
-                let next = self.scheduler.choose(&self.threads, &mut ready, horizon);
+                let next = self.scheduler.choose(&self.tasks.threads, &mut ready, horizon);
                 self.run_thread(next)?;
-            } else if self.threads.values().any(|thread| thread.priority == Priority::OverCpuLimit)
+            } else if self
+                .tasks
+                .threads
+                .values()
+                .any(|thread| thread.priority == Priority::OverCpuLimit)
             {
                 self.clock.advance_to(self.clock.now() + OVER_LIMIT_DELAY);
-                reset_priority(&mut self.threads, Priority::OverCpuLimit);
+                reset_priority(&mut self.tasks.threads, Priority::OverCpuLimit);
             } else {
                 match self.next_wake(None) {
-                    Some(time) if self.scheduler.grants_brief_wait(&self.threads, &self.clock) => {
+                    Some(time)
+                        if self.scheduler.grants_brief_wait(&self.tasks.threads, &self.clock) =>
+                    {
                         self.clock.advance_to(time);
                     }
                     wake => return Ok(wake),
@@ -65,7 +72,7 @@ impl Kernel {
     }
 
     pub(super) fn note_activity(&mut self) {
-        self.scheduler.note_activity(&mut self.threads, self.clock.now());
+        self.scheduler.note_activity(&mut self.tasks.threads, self.clock.now());
     }
 
     pub(super) fn is_ready(&self, thread: &Thread) -> bool {
@@ -86,10 +93,10 @@ impl Kernel {
             }
             Event::Socket(file, wanted) => !file.events(*wanted).is_empty(),
             Event::Child(selector) => {
-                self.find_zombie(call.process, *selector).is_some()
-                    || !self.has_child(call.process, *selector)
+                self.tasks.find_zombie(call.process, *selector).is_some()
+                    || !self.tasks.has_child(call.process, *selector)
             }
-            Event::Alone => self.threads_of(call.process).count() == 1,
+            Event::Alone => self.tasks.threads_of(call.process).count() == 1,
             Event::Acknowledged(socket) => !self.lingers(*socket),
             Event::Writer(pipe) => locks::has_writer(pipe),
             Event::Release { count } => self.releases > *count,
@@ -99,7 +106,7 @@ impl Kernel {
 
     /// The earliest deadline of a timer, or of a thread other than `except`.
     fn next_wake(&self, except: Option<Id>) -> Option<Time> {
-        let threads = self.threads.iter().filter(|(id, _)| Some(**id) != except);
+        let threads = self.tasks.threads.iter().filter(|(id, _)| Some(**id) != except);
         threads.filter_map(|(_, thread)| thread.wake(&self.clock)).chain(self.next_timer()).min()
     }
 
@@ -107,14 +114,14 @@ impl Kernel {
     fn run_thread(&mut self, id: Id) -> Result<()> {
         self.end_computation();
         self.current = id;
-        let cpu = self.cpu;
+        let cpu = self.step.cpu;
         let thread = self.thread(id)?;
         thread.placement.move_to(thread.tracee.0, cpu);
         thread.spin = None;
         let (waiting, unhandled) = (thread.waiting.take(), thread.unhandled.take());
         if matches!(thread.priority, Priority::Preempted { .. }) {
             thread.priority = Priority::Low;
-            self.note_switch(Switch::Resumed { thread: self.number_of(id) });
+            self.note_switch(Switch::Resumed { thread: self.tasks.number_of(id) });
         }
         // The wait is dropped only after its call, because it may hold a named pipe open.
         let goes_on = match (waiting, unhandled) {
@@ -163,10 +170,9 @@ impl Kernel {
         }
         self.count_retry(&call, error);
         if is_observed {
-            self.refusal = Refusal::after(self.refusal, &call, error, self.rules);
-            self.refused_calls.extend(self.refusal.map(|refusal| refusal.name));
+            self.refusals.count(&call, error, self.rules);
         }
-        if self.failure.is_some() || !self.threads.contains_key(&call.thread) {
+        if self.failure.is_some() || !self.tasks.threads.contains_key(&call.thread) {
             return Ok(false);
         }
         let has_waited = call.deadline.is_some() || matches!(action, Ok(Action::Wait(_)));
@@ -177,7 +183,7 @@ impl Kernel {
             Action::Pass => return Ok(true),
             Action::Repeat => return call.tracee.rewind_call(call.registers).map(|()| true),
             Action::Return(result) => {
-                let is_alone = self.threads.len() == 1 && self.timers.is_empty();
+                let is_alone = self.tasks.threads.len() == 1 && self.timers.is_empty();
                 return call.answer(result).map(|()| self.scheduler.keeps_slice(is_alone));
             }
             Action::Executed(result) => return call.finish(result).map(|()| !is_observed),
@@ -220,13 +226,13 @@ impl Kernel {
     }
 
     pub(super) fn count_empty_poll(&mut self, id: Id) -> Result<()> {
-        let thread = self.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
+        let thread = self.tasks.threads.get_mut(&id).ok_or(nix::Error::ESRCH)?;
         self.scheduler.count_empty_poll(thread, self.clock.now());
         Ok(())
     }
 
     fn begin_wait(&mut self, mut call: Syscall, wait: Wait) -> Result<()> {
-        let thread = self.threads.get_mut(&call.thread).ok_or(nix::Error::ESRCH)?;
+        let thread = self.tasks.threads.get_mut(&call.thread).ok_or(nix::Error::ESRCH)?;
         self.scheduler.count_wait(thread, &wait, &self.clock);
         self.usage.has_timer |= self.clock.due(wait.deadline).is_some();
         thread.may_have_signal |= wait.mask != 0;

@@ -7,7 +7,7 @@ use nix::Result;
 use nix::libc::{SA_RESETHAND, SIG_IGN, SIGBUS, SIGSEGV, SYS_rt_sigaction};
 
 use super::Kernel;
-use super::processes::Image;
+use super::process::Image;
 use super::signals::bit;
 use super::thread::{Id, Syscall};
 use crate::linux::abi::Sigaction;

@@ -81,7 +81,7 @@ impl Kernel {
             self.signal_files.iter().filter(|file| file.process == process)
         {
             let Some(file) = self.eventfd_file(process, fd, eventfd_id) else { continue };
-            let is_pending = self.threads_of(process).any(|(_, thread)| {
+            let is_pending = self.tasks.threads_of(process).any(|(_, thread)| {
                 let status = ProcFile::read(thread.tracee.0, "status");
                 let set = |name| status.number(name, 16).unwrap_or(0);
                 (set("SigPnd") | set("ShdPnd")) & set("SigBlk") & signals != 0

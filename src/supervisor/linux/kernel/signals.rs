@@ -6,11 +6,10 @@
 use nix::Result;
 use nix::errno::Errno;
 use nix::sys::ptrace;
-use zerocopy::FromZeros;
 
 use super::Kernel;
+use super::process::SignalInfo;
 use super::thread::{Action, Event, Id, Syscall, Thread, Wait};
-use crate::linux::abi::{Siginfo, SiginfoHead};
 use crate::linux::arch::libc;
 use crate::linux::clock::Deadline;
 use crate::linux::tracee::{ProcFile, Tracee};
@@ -29,27 +28,6 @@ const IGNORED_BY_DEFAULT: u64 =
 
 pub(super) const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
-}
-
-/// The fields of a signal's `siginfo_t`, with virtual ids.
-#[derive(Clone, Copy)]
-pub(super) struct SignalInfo {
-    pub number: i32,
-    /// Why the signal was sent (`si_code`).
-    pub code: i32,
-    /// The id of the process or the timer that has sent the signal.
-    pub sender: Id,
-    /// The value of a timer, or the status of a child.
-    pub value: u64,
-}
-
-impl SignalInfo {
-    /// The `siginfo_t` that a handler of this signal gets.
-    pub fn siginfo(self) -> Siginfo {
-        let SignalInfo { number: signo, code, sender: pid, value } = self;
-        let head = SiginfoHead { signo, code, pid, value, ..SiginfoHead::new_zeroed() };
-        Siginfo { head, ..Siginfo::new_zeroed() }
-    }
 }
 
 /// The signal sets of a thread, as masks in which bit 0 stands for signal 1.
@@ -90,9 +68,11 @@ impl Sets {
 impl Kernel {
     pub(super) fn kill(&mut self, call: &mut Syscall) -> Result<Action> {
         let [selector, number, ..] = call.arguments().map(|argument| argument as i32);
-        let mut targets: Vec<Id> = self.processes.keys().copied().collect();
-        targets.retain(|id| self.selects(call.process, selector, *id, self.processes[id].group));
-        if targets.is_empty() && !self.zombies.iter().any(|zombie| zombie.id == selector) {
+        let mut targets: Vec<Id> = self.tasks.processes.keys().copied().collect();
+        targets.retain(|id| {
+            self.tasks.selects(call.process, selector, *id, self.tasks.processes[id].group)
+        });
+        if targets.is_empty() && !self.tasks.zombies.iter().any(|zombie| zombie.id == selector) {
             return Err(Errno::ESRCH);
         }
         let info = SignalInfo { number, code: libc::SI_USER, sender: call.process, value: 0 };
@@ -129,7 +109,8 @@ impl Kernel {
             number => self.process(process)?.signals.insert(number, info),
         };
         let accepts = |(_, thread): &(&Id, &Thread)| Sets::of(thread).accepts(info.number);
-        let target = thread.or_else(|| self.threads_of(process).find(accepts).map(|(id, _)| *id));
+        let target =
+            thread.or_else(|| self.tasks.threads_of(process).find(accepts).map(|(id, _)| *id));
         let mut real_thread = None;
         if let Some(target) = target {
             let target = self.thread(target)?;
@@ -165,10 +146,10 @@ impl Kernel {
 
     /// Sends the signals that the caller has queued to the program's first process.
     pub(super) fn send_queued_signals(&mut self) -> Result<()> {
-        for number in std::mem::take(&mut self.queued_signals) {
+        for number in std::mem::take(&mut self.arrivals.signals) {
             let info = SignalInfo { number, code: libc::SI_USER, sender: 1, value: 0 };
             if self.failure.is_none() {
-                self.send_signal(self.root, None, info)?;
+                self.send_signal(self.tasks.root, None, info)?;
             }
         }
         Ok(())
@@ -176,7 +157,7 @@ impl Kernel {
 
     pub(super) fn signal_info(&self, process: Id, number: i32) -> SignalInfo {
         let own = SignalInfo { number, code: libc::SI_USER, sender: process, value: 0 };
-        self.processes[&process].signals.get(&number).copied().unwrap_or(own)
+        self.tasks.processes[&process].signals.get(&number).copied().unwrap_or(own)
     }
 
     /// Ends the waits of threads that have a signal to take.
@@ -185,7 +166,7 @@ impl Kernel {
             let waiting = thread.waiting.as_ref().filter(|_| thread.may_have_signal);
             waiting.is_some_and(|(call, wait)| !self.has_happened(call, &wait.event))
         };
-        let signalled = self.threads.iter().filter(|(_, thread)| is_signalled(thread));
+        let signalled = self.tasks.threads.iter().filter(|(_, thread)| is_signalled(thread));
         for id in signalled.map(|(id, _)| *id).collect::<Vec<_>>() {
             let thread = self.thread(id)?;
             thread.may_have_signal = false;

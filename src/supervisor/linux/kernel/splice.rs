@@ -13,7 +13,7 @@ use nix::unistd::{Whence, lseek, read, write};
 use super::descriptors::File;
 use super::files::CHUNK;
 use super::network::Handle;
-use super::signals::SignalInfo;
+use super::process::SignalInfo;
 use super::thread::{Action, Event, Syscall};
 use super::{Kernel, real_proc};
 use crate::disk::{Edit, path_of};
@@ -62,7 +62,7 @@ enum Moved {
 
 impl Kernel {
     fn end_of_transfer(&mut self, call: &Syscall, fd: u64, offset: u64) -> Result<End> {
-        let file = self.processes[&call.process].descriptors.get(fd as i32)?;
+        let file = self.tasks.processes[&call.process].descriptors.get(fd as i32)?;
         let end = End { fd: fd as i32, socket: self.internet_socket(&file), file, offset };
         if offset != 0 && !end.is_regular() { Err(Errno::ESPIPE) } else { Ok(end) }
     }

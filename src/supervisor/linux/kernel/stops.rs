@@ -3,7 +3,7 @@
 use nix::{Result, libc};
 
 use super::breakpoint_stops::AfterBreakpoint;
-use super::thread::{Event, Id, Priority, Syscall, Thread, Wait};
+use super::thread::{Id, Priority, Syscall, Thread};
 use super::{Kernel, syscalls};
 use crate::linux::arch::{BREAKPOINT_CODE, Registers};
 use crate::linux::displaced::Displaced;
@@ -116,7 +116,7 @@ impl Kernel {
                 // The first stop of a new thread, or the watchdog has released this one.
                 _ => {}
             }
-            if !self.processes.contains_key(&process) {
+            if !self.tasks.processes.contains_key(&process) {
                 break None;
             }
             event = Ok(sys::wait_in(self.children.group)?);
@@ -215,15 +215,6 @@ impl Kernel {
         })
     }
 
-    /// Whether the program has a second thread that does not merely wait for a child.
-    pub(super) fn has_contenders(&self) -> bool {
-        let waits_for_child = |thread: &&Thread| {
-            thread.held_by.is_some()
-                || matches!(thread.waiting, Some((_, Wait { event: Event::Child(_), .. })))
-        };
-        self.threads.values().filter(|thread| !waits_for_child(thread)).count() > 1
-    }
-
     /// Handles a stop by the watchdog, whose place differs from run to run.
     fn at_interruption(&mut self, id: Id, since_syscall: &mut SinceSyscall) -> Result<Next> {
         since_syscall.interruptions += 1;
@@ -239,7 +230,7 @@ impl Kernel {
 
     fn probe_for_spin(&mut self, id: Id, reach: Reach<'_>) -> Result<Next> {
         // A spin that nothing could end is an endless loop.
-        if !self.has_contenders() && self.next_timer().is_none() {
+        if !self.tasks.has_contenders() && self.next_timer().is_none() {
             return Ok(Next::Resume(0));
         }
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
@@ -252,7 +243,7 @@ impl Kernel {
                 let thread = self.thread(id)?;
                 (thread.spin, thread.may_have_signal) = (Some(spin), false);
                 self.children.shared_state.set_spun();
-                self.note_switch(Switch::Spins { thread: self.number_of(id) });
+                self.note_switch(Switch::Spins { thread: self.tasks.number_of(id) });
                 Next::Switch
             }
         })
@@ -262,10 +253,10 @@ impl Kernel {
     /// CPU limit. Without other threads, the step fails.
     fn yield_over_cpu_limit(&mut self, id: Id) -> Result<Next> {
         self.thread(id)?.priority = Priority::OverCpuLimit;
-        if self.has_contenders() {
+        if self.tasks.has_contenders() {
             self.children.shared_state.set_contended();
         } else if !self.children.shared_state.is_contended() {
-            self.failure = Some(Failure::CpuLimit(self.cpu_max));
+            self.failure = Some(Failure::CpuLimit(self.step.cpu_max));
         }
         Ok(Next::Switch)
     }

@@ -11,7 +11,7 @@ use nix::{Result, libc};
 
 use super::Kernel;
 use super::descriptors::{File, open_descriptors};
-use super::signals::SignalInfo;
+use super::process::SignalInfo;
 use super::thread::{Action, Event, Id, Syscall, Wait};
 use crate::linux::abi::{Itimerspec, Sigevent, Timespec};
 use crate::linux::clock::Deadline;
@@ -178,7 +178,7 @@ impl Kernel {
     /// The `eventfd` of `process` that has the id `id`, unless it is closed. It is looked for at
     /// `fd` first, and then at all other descriptors.
     pub(super) fn eventfd_file(&self, process: Id, fd: i32, id: u64) -> Option<Rc<File>> {
-        let process = self.processes.get(&process)?;
+        let process = self.tasks.processes.get(&process)?;
         let has_id = |fd: &i32| eventfd_id(process.real, *fd) == Some(id);
         let elsewhere = || open_descriptors(process.real).into_iter().find(has_id);
         let fd = Some(fd).filter(has_id).or_else(elsewhere)?;

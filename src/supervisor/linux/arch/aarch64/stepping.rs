@@ -46,13 +46,13 @@ fn complete_sequence(tracee: Tracee, store: &Instruction, before: Registers) -> 
     Some(before.with_value(status, 0).with_pc(store.next()))
 }
 
-/// Executes one instruction, or a whole exclusive sequence. Returns the wait status if the thread
-/// stops for another reason.
+/// Executes the next instruction, which is at `address`, or a whole exclusive sequence. Returns the
+/// wait status if the thread stops for another reason.
 ///
 /// Each single step makes the store of a sequence fail, so the tracer emulates that store. No other
 /// thread has run since the load, so it may succeed.
-pub fn step(tracee: Tracee) -> Result<Option<i32>> {
-    let is_sequence = instruction_at(tracee, Registers::of(tracee)?.pc()).begins_sequence();
+pub fn step(tracee: Tracee, address: u64) -> Result<Option<i32>> {
+    let is_sequence = instruction_at(tracee, address).begins_sequence();
     for _ in 0..LENGTH_MAX / WORD {
         let other_stop = tracee.single_step(BREAKPOINT_CODE)?;
         if other_stop.is_some() || !is_sequence {

@@ -60,7 +60,7 @@ impl Kernel {
 
     /// The descriptions by which any process has one of `files` open.
     fn descriptions_of(&self, files: &[Identity]) -> impl Iterator<Item = Rc<File>> {
-        self.processes.values().flat_map(move |process| {
+        self.tasks.processes.values().flat_map(move |process| {
             let entries = Tracee(process.real).proc_path("fd").read_dir();
             entries.into_iter().flatten().flatten().filter_map(move |entry| {
                 entry.path().metadata().ok().filter(|it| files.contains(&Identity::of(it)))?;
@@ -80,7 +80,7 @@ impl Kernel {
             SYS_sync | SYS_msync => None,
             SYS_syncfs => unseen.of_file_system.take(),
             _ => {
-                let file = written_file(call, &self.processes[&call.process].descriptors)?;
+                let file = written_file(call, &self.tasks.processes[&call.process].descriptors)?;
                 unseen.of_files.remove(&file.identity()).or(take_mark(&file))
             }
         }

@@ -71,7 +71,7 @@ impl Kernel {
             let error = self.take_earlier_error(call, recorder);
             return error.map_or(Ok(Some(Action::Return(result))), |error| Err(errno_of(error)));
         }
-        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptors = &self.tasks.processes[&call.process].descriptors;
         match kind {
             Some(DiskCall::Sync) => self.sync(call, recorder),
             Some(DiskCall::Write) => self.write_to_disk(call, recorder),
@@ -120,7 +120,7 @@ impl Kernel {
     }
 
     fn write_to_disk(&mut self, call: &Syscall, recorder: &mut Recorder) -> Result<Option<Action>> {
-        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptors = &self.tasks.processes[&call.process].descriptors;
         let Some(file) = written_file(call, descriptors) else {
             return Ok(None);
         };

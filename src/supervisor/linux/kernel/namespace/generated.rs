@@ -90,7 +90,7 @@ impl Kernel {
             Some((thread, rest)) => OfTask { thread, is_process: false, rest },
             None => OfTask { thread: process, is_process: true, rest },
         };
-        let owner = self.threads.get(&task.thread)?.process;
+        let owner = self.tasks.threads.get(&task.thread)?.process;
         (task.is_process || owner == process).then_some(task)
     }
 
@@ -107,12 +107,12 @@ impl Kernel {
                 Content::Computed(text) => Node::File(text(self)),
             });
         };
-        let process = self.threads[&thread].process;
+        let process = self.tasks.threads[&thread].process;
         if rest.as_os_str().is_empty() || is_process && rest == "task" {
             Some(Node::Directory)
         } else if REAL_ENTRIES.iter().any(|(name, _)| rest.starts_with(name)) {
             // The path of an executable gets onto the new stack, and should not have a real id.
-            let real = self.processes[&process].real.to_string();
+            let real = self.tasks.processes[&process].real.to_string();
             Some(Node::Real(
                 Path::new("/proc")
                     .join(if process == call.process { "self" } else { &real })
@@ -189,7 +189,7 @@ impl Kernel {
             |ids: Vec<&Id>| Vec::from_iter(ids.iter().map(|id| (id.to_string(), libc::DT_DIR)));
         match self.of_task(shown) {
             Some(OfTask { thread, rest, .. }) if rest == "task" => {
-                let threads = self.threads_of(self.threads[&thread].process);
+                let threads = self.tasks.threads_of(self.tasks.threads[&thread].process);
                 entries = directories(threads.map(|(id, _)| id).collect());
             }
             Some(OfTask { rest, .. }) if rest.starts_with("net") => {
@@ -203,7 +203,7 @@ impl Kernel {
                 entries.push(("net".to_owned(), libc::DT_DIR));
             }
             None if shown == "/proc" => {
-                entries = directories(self.processes.keys().collect());
+                entries = directories(self.tasks.processes.keys().collect());
                 entries.extend(["self", "thread-self"].map(|name| (name.to_owned(), libc::DT_LNK)));
             }
             None => {}

@@ -148,7 +148,7 @@ fn statistics(kernel: &mut Kernel) -> String {
     format!(
         "cpu  {times}\n{each}intr 0\nctxt 0\nbtime {boot}\nprocesses {}\nprocs_running 1\n\
          procs_blocked 0\n",
-        kernel.last_id - kernel.root + 1
+        kernel.tasks.last_id - kernel.tasks.root + 1
     )
 }
 
@@ -163,7 +163,7 @@ pub(in crate::linux::kernel) fn random_uuid(kernel: &mut Kernel) -> String {
 }
 
 fn load_average(kernel: &mut Kernel) -> String {
-    format!("0.00 0.00 0.00 1/{} {}\n", kernel.threads.len(), kernel.last_id)
+    format!("0.00 0.00 0.00 1/{} {}\n", kernel.tasks.threads.len(), kernel.tasks.last_id)
 }
 
 fn hardware_address(device: Option<&Device>) -> String {

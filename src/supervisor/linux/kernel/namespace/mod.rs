@@ -29,6 +29,7 @@ use nix::errno::Errno;
 use super::Kernel;
 use super::path_requests::{Access, own_link};
 use super::thread::{Action, Syscall};
+use crate::Rules;
 use crate::linux::arch::libc::*;
 use crate::linux::tracee::{Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
@@ -109,8 +110,12 @@ impl Kernel {
     /// Copies `bytes` to the process of `call`, for a replaced argument, and returns their address.
     /// `slot` selects one of two buffers, which are valid until the thread goes on.
     pub(super) fn lend(&self, call: &Syscall, slot: usize, bytes: &[u8]) -> Result<u64> {
+        // The first rules map too little of the shared memory.
+        if self.rules == Rules::V1 {
+            return Err(Errno::ENOSYS);
+        }
         // The shim's log is there, and is empty while a call is handled, unless that is guarded.
-        let shared = self.processes[&call.process].image.shims.first().ok_or(Errno::ENOSYS)?;
+        let shared = self.tasks.processes[&call.process].image.shared;
         let address = shared + (SHARED_SIZE - (slot + 1) * PATH_SIZE) as u64;
         if bytes.len() > PATH_SIZE {
             return Err(Errno::ENAMETOOLONG);

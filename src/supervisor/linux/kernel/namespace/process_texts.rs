@@ -48,7 +48,7 @@ pub(super) const PROCESS_FILES: [(&str, Text); 13] = [
 ];
 
 fn real_text(kernel: &Kernel, thread: Id, name: &str) -> String {
-    ProcFile::read(kernel.threads[&thread].tracee.0, name).into_text()
+    ProcFile::read(kernel.tasks.threads[&thread].tracee.0, name).into_text()
 }
 
 /// The pages of address space that the process of `thread` has mapped.
@@ -58,7 +58,7 @@ fn size(kernel: &Kernel, thread: Id) -> u64 {
 
 /// The letter for the state of `thread`: it sleeps, or else it runs.
 fn state(kernel: &Kernel, thread: Id) -> char {
-    if kernel.threads[&thread].waiting.is_some() { 'S' } else { 'R' }
+    if kernel.tasks.threads[&thread].waiting.is_some() { 'S' } else { 'R' }
 }
 
 fn stat(kernel: &mut Kernel, thread: Id) -> String {
@@ -68,8 +68,8 @@ fn stat(kernel: &mut Kernel, thread: Id) -> String {
     let text = real_text(kernel, thread, "stat");
     let (head, rest) = text.rsplit_once(") ").unwrap_or_default();
     let name = head.split_once(" (").unwrap_or_default().1;
-    let id = kernel.threads[&thread].process;
-    let process = &kernel.processes[&id];
+    let id = kernel.tasks.threads[&thread].process;
+    let process = &kernel.tasks.processes[&id];
     let field = |(number, real): (usize, &str)| match number {
         3 => state(kernel, thread).to_string(),
         4 => process.parent.to_string(),
@@ -78,7 +78,7 @@ fn stat(kernel: &mut Kernel, thread: Id) -> String {
         8 => "-1".to_owned(),
         14 => (kernel.clock.read(CLOCK_PROCESS_CPUTIME_ID) / CLOCK_TICK).to_string(),
         18 => "20".to_owned(),
-        20 => kernel.threads_of(id).count().to_string(),
+        20 => kernel.tasks.threads_of(id).count().to_string(),
         22 => (process.started / CLOCK_TICK).to_string(),
         23 => kernel.mapped_bytes(thread).to_string(),
         24 => RESIDENT_PAGES.to_string(),
@@ -102,8 +102,9 @@ fn status(kernel: &mut Kernel, thread: Id) -> String {
         false => format!("{line}\n"),
     };
     let mut text: String = real.lines().filter(is_copied).map(shown).collect();
-    let (id, processors) = (kernel.threads[&thread].process, processor_list(kernel));
-    let (parent, threads) = (kernel.processes[&id].parent, kernel.threads_of(id).count());
+    let (id, processors) = (kernel.tasks.threads[&thread].process, processor_list(kernel));
+    let (parent, threads) =
+        (kernel.tasks.processes[&id].parent, kernel.tasks.threads_of(id).count());
     let (state, resident) = (state(kernel, thread), RESIDENT_PAGES * page_size() / 1024);
     let _ = write!(
         text,
@@ -129,8 +130,8 @@ fn mappings(kernel: &mut Kernel, thread: Id, details: &str) -> String {
         let width = if name.is_empty() { 0 } else { 73 };
         format!("{fields:<width$}{}\n{details}", kernel.shown_path(path).display())
     };
-    let Thread { tracee, process, .. } = kernel.threads[&thread];
-    let reserved = kernel.processes[&process].image.reserved;
+    let Thread { tracee, process, .. } = kernel.tasks.threads[&thread];
+    let reserved = kernel.tasks.processes[&process].image.reserved;
     let is_own = |it: &Region| it.addresses.end - it.addresses.start != reserved;
     regions(tracee).into_iter().filter(is_own).map(line).collect()
 }

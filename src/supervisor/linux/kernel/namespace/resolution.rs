@@ -229,7 +229,7 @@ impl Kernel {
     pub(super) fn shown_path(&self, real: &Path) -> PathBuf {
         let of_process = || {
             let mut names = real.strip_prefix("/proc").ok()?.components();
-            let id = self.virtual_id(names.next()?.as_os_str().to_str()?.parse().ok()?);
+            let id = self.tasks.virtual_id(names.next()?.as_os_str().to_str()?.parse().ok()?);
             (id != 0).then(|| joined(format!("/proc/{id}").as_ref(), names.as_path()))
         };
         let of_process = self.private_files().and_then(|_| of_process());

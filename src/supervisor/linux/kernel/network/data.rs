@@ -11,7 +11,7 @@ use super::{addresses, control};
 use crate::Rules;
 use crate::linux::abi::{Iovec, Msghdr};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::signals::SignalInfo;
+use crate::linux::kernel::process::SignalInfo;
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::network::{DATAGRAM_MAX, Error, Family};
 

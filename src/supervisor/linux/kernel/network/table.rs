@@ -232,11 +232,12 @@ impl Kernel {
             return Ok(());
         };
         let is_there = |(process, fd): &(Id, i32)| {
-            let link = self.processes.get(process).map(|it| Tracee(it.real).descriptor_path(*fd));
+            let link =
+                self.tasks.processes.get(process).map(|it| Tracee(it.real).descriptor_path(*fd));
             link.and_then(|link| std::fs::metadata(link).ok())
                 .is_some_and(|it| Identity::of(&it) == near)
         };
-        let all = self.processes.iter().flat_map(|(process, it)| {
+        let all = self.tasks.processes.iter().flat_map(|(process, it)| {
             open_descriptors(it.real).into_iter().map(move |fd| (*process, fd))
         });
         let Some((process, fd)) = place.into_iter().chain(all).find(is_there) else {

@@ -100,7 +100,8 @@ impl Kernel {
         let [.., address, length, _] = call.arguments();
         checked(call.execute(call.number(), &[])?)?;
         if call.tracee.read_int(length)? >= 4 {
-            call.tracee.write_int(address, self.virtual_id(call.tracee.read_int(address)?))?;
+            call.tracee
+                .write_int(address, self.tasks.virtual_id(call.tracee.read_int(address)?))?;
         }
         Ok(Some(Action::Executed(0)))
     }

@@ -7,6 +7,7 @@ pub(super) mod recorded;
 mod row;
 mod table;
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use nix::errno::Errno;
@@ -58,27 +59,46 @@ fn numbered_rows() -> impl Iterator<Item = (i64, &'static Row)> {
 /// A system call that Linux has, and that the supervisor has refused within the last
 /// `CALLS_AFTER_REFUSAL` calls. It is kept as the probable cause, should the program then fail.
 #[derive(Clone, Copy)]
-pub(super) struct Refusal {
-    pub name: &'static str,
+struct Refusal {
+    name: &'static str,
     /// The number of further calls after which the refusal is forgotten.
     calls_left: u32,
 }
 
-impl Refusal {
-    /// The refusal that the program may still suffer from after `call`, which has failed with
-    /// `error` or succeeded. `last` is the refusal before the call.
-    pub fn after(
-        last: Option<Refusal>,
-        call: &Syscall,
-        error: Option<Errno>,
-        rules: Rules,
-    ) -> Option<Refusal> {
-        match error.is_some_and(|error| is_unsupported(call, error, rules)) {
+/// The refused system calls of one program that may explain its failure.
+#[derive(Clone, Default)]
+pub(super) struct Refusals {
+    last: Option<Refusal>,
+    /// The names of the calls that were `last` at some point of this step.
+    of_step: BTreeSet<&'static str>,
+}
+
+impl Refusals {
+    /// Counts `call`, which has failed with `error` or succeeded.
+    pub fn count(&mut self, call: &Syscall, error: Option<Errno>, rules: Rules) {
+        let older = |it: Refusal| Some(Refusal { calls_left: it.calls_left.checked_sub(1)?, ..it });
+        self.last = match error.is_some_and(|error| is_unsupported(call, error, rules)) {
             true => {
                 Some(Refusal { name: row_of(call.number()).name, calls_left: CALLS_AFTER_REFUSAL })
             }
-            false => Some(Refusal { calls_left: last?.calls_left.checked_sub(1)?, ..last? }),
-        }
+            false => self.last.and_then(older),
+        };
+        self.of_step.extend(self.last());
+    }
+
+    /// The name of the refused call that the program may still suffer from.
+    pub fn last(&self) -> Option<&'static str> {
+        self.last.map(|refusal| refusal.name)
+    }
+
+    /// Notes that the program has done without the last refused call.
+    pub fn forget_last(&mut self) {
+        self.last = None;
+    }
+
+    /// Ends the step, and returns the names of its refusals.
+    pub fn take(&mut self) -> BTreeSet<&'static str> {
+        std::mem::take(&mut self.of_step)
     }
 }
 

@@ -23,7 +23,7 @@ use crate::linux::affinity::Placement;
 use crate::linux::injection::{Injector, with_thread};
 use crate::linux::inputs::Inputs;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::processes::Process;
+use crate::linux::kernel::process::Process;
 use crate::linux::kernel::thread::Id;
 use crate::linux::mappings::Region;
 use crate::linux::tracee::{ProcFile, Tracee};
@@ -109,10 +109,10 @@ pub(super) struct SavedProcess {
 
 impl SavedProcess {
     pub fn of(kernel: &Kernel, id: Id, inputs: &Inputs) -> io::Result<Self> {
-        let original = &kernel.processes[&id];
+        let original = &kernel.tasks.processes[&id];
         let (tracee, shared) = (Tracee(original.real), original.image.shared);
         let mut threads = Vec::new();
-        for (id, thread) in kernel.threads_of(id) {
+        for (id, thread) in kernel.tasks.threads_of(id) {
             threads.push(SavedThread::of(*id, thread, shared)?);
         }
         let directory = portable_path(&tracee.proc_path("cwd"), &inputs.state.directory)?;
@@ -175,9 +175,9 @@ impl SavedProcess {
         files.arrange(self.id, fork)?;
         self.unforked.advise(fork, |advice| advice.set)?;
         for thread in self.threads.iter().rev() {
-            kernel.threads.insert(thread.id, thread.restore(fork)?);
+            kernel.tasks.threads.insert(thread.id, thread.restore(fork)?);
         }
-        kernel.processes.insert(self.id, self.process.cloned_as(fork.tracee.0));
+        kernel.tasks.processes.insert(self.id, self.process.cloned_as(fork.tracee.0));
         Ok(())
     }
 }

@@ -21,10 +21,10 @@ use rand_chacha::ChaCha8Rng;
 
 use super::denials::Denials;
 use super::files::{INPUT_CAPACITY, Streams};
-use super::processes::Zombie;
 use super::retries::Retries;
 use super::scheduler::Scheduler;
-use super::syscalls::Refusal;
+use super::syscalls::Refusals;
+use super::tasks::Zombie;
 use super::thread::{Id, Syscall};
 use super::{Children, Kernel};
 use crate::devices::Devices;
@@ -61,8 +61,7 @@ struct KernelState {
     entropy: ChaCha8Rng,
     scheduler: Scheduler,
     releases: u64,
-    refusal: Option<Refusal>,
-    refused_calls: Vec<&'static str>,
+    refusals: Refusals,
     denials: Denials,
     retries: Retries,
     usage: Usage,
@@ -72,13 +71,12 @@ impl KernelState {
     fn of(kernel: &Kernel) -> Self {
         Self {
             stubs: kernel.shim.stubs.clone(),
-            zombies: kernel.zombies.clone(),
-            last_id: kernel.last_id,
+            zombies: kernel.tasks.zombies.clone(),
+            last_id: kernel.tasks.last_id,
             entropy: kernel.entropy.clone(),
             scheduler: kernel.scheduler.clone(),
             releases: kernel.releases,
-            refusal: kernel.refusal,
-            refused_calls: kernel.refused_calls.iter().copied().collect(),
+            refusals: kernel.refusals.clone(),
             denials: kernel.denials.clone(),
             retries: kernel.retries.clone(),
             usage: kernel.usage,
@@ -87,13 +85,12 @@ impl KernelState {
 
     fn restore(self, kernel: &mut Kernel) {
         kernel.shim.stubs = self.stubs;
-        kernel.zombies = self.zombies;
-        kernel.last_id = self.last_id;
+        kernel.tasks.zombies = self.zombies;
+        kernel.tasks.last_id = self.last_id;
         kernel.entropy = self.entropy;
         kernel.scheduler = self.scheduler;
         kernel.releases = self.releases;
-        kernel.refusal = self.refusal;
-        kernel.refused_calls.extend(self.refused_calls);
+        kernel.refusals = self.refusals;
         kernel.denials = self.denials;
         kernel.retries = self.retries;
         kernel.usage = self.usage;
@@ -117,13 +114,15 @@ impl Zygote {
     fn of(kernel: &Kernel, inputs: &Inputs, next_call: &Syscall) -> io::Result<Self> {
         let Devices { disk, observer, has_jitter, outside, .. } = &kernel.devices;
         require(outside.as_ref().is_none_or(|outside| outside.watched_reads().is_empty()))?;
-        require(disk.is_none() && observer.is_none() && !has_jitter && kernel.coverage.is_none())?;
-        require(kernel.pending.is_empty() && kernel.switches.is_empty())?;
+        require(
+            disk.is_none() && observer.is_none() && !has_jitter && kernel.step.coverage.is_none(),
+        )?;
+        require(kernel.pending.is_empty() && kernel.step.switches.is_empty())?;
         require(inputs.is_starting() && !kernel.children.shared_state.is_over_cpu_limit())?;
         let (machine, shared) = (MachineState::of(kernel, inputs)?, kernel.shared.contents()?);
         let files = OpenFiles::of(kernel, inputs)?;
         let mut processes = Vec::new();
-        for id in kernel.processes.keys() {
+        for id in kernel.tasks.processes.keys() {
             processes.push(SavedProcess::of(kernel, *id, inputs)?);
         }
         let (record, kernel) = (inputs.record.borrow().clone(), KernelState::of(kernel));

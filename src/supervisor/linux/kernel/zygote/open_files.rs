@@ -152,7 +152,7 @@ pub(super) struct OpenFiles {
 impl OpenFiles {
     pub fn of(kernel: &Kernel, inputs: &Inputs) -> io::Result<Self> {
         let (mut descriptions, mut descriptors, mut copies) = (Vec::new(), Vec::new(), Vec::new());
-        for (id, process) in &kernel.processes {
+        for (id, process) in &kernel.tasks.processes {
             let numbers = open_descriptors(process.real);
             require(numbers.len() <= DESCRIPTORS_MAX)?;
             for number in numbers {
