@@ -10,6 +10,7 @@ use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
+use crate::host_files;
 use crate::options::SEEDS;
 use crate::simulation::run::Plan;
 use crate::simulation::{Simulation, Trace};
@@ -78,7 +79,7 @@ impl Tally {
             tally.gap.is_none()
                 && (tally.failures() == 0 || tally.seeds() < SEEDS.end)
                 && (tally.seeds() < seeds_min
-                    || pace.deadline.is_none_or(|end| Instant::now() < end))
+                    || pace.deadline.is_none_or(|end| host_files::now() < end))
         };
         // A pool runs ahead of its results, and a further seed may take long.
         let mut seeds = seeds;

@@ -13,6 +13,7 @@ use seedbed_support::progress::Progress;
 
 use crate::case::Case;
 use crate::difference::Cause;
+use crate::host_files;
 use crate::native::{Conditions, Omission};
 use crate::options::{BUDGET, Options};
 use crate::outcome::{Failure, Outcome, Status};
@@ -99,7 +100,7 @@ impl Examination<'_> {
     fn run_seeds(&mut self) -> Result<(), String> {
         let simulation = self.simulation;
         let budget = self.options.budget().map(|it| it.saturating_sub(simulation.baseline_time));
-        self.pace.deadline = budget.map(|budget| Instant::now() + budget);
+        self.pace.deadline = budget.map(|budget| host_files::now() + budget);
         let mut seeds = self.options.seeds();
         // Seed 0 has run in any case, and its failure must not go unreported.
         if seeds.start == 0 || simulation.needs_one_seed() || simulation.baseline.has_failed() {
@@ -109,7 +110,7 @@ impl Examination<'_> {
         // The seeds of a broken test can be left out, unless its native runs would spoil them.
         if simulation.baseline.property().is_some() && simulation.baseline.run.changes.is_empty() {
             self.check_natively(&simulation.baseline)?;
-            self.pace.deadline = budget.map(|budget| Instant::now() + budget);
+            self.pace.deadline = budget.map(|budget| host_files::now() + budget);
         }
         if !simulation.needs_one_seed() && !self.outcome.native.always_fails() {
             let (tally, first) = (&mut self.outcome.tally, self.options.seeds().start);
@@ -172,6 +173,9 @@ impl Examination<'_> {
             sleep if sleep >= sleep_max => native.omission = Some(Omission::Sleeps),
             _ => native.search(case, conditions, budget)?,
         }
+        if native.is_cut && native.passes + native.failures == 0 && tally.gap.is_none() {
+            native.omission = Some(Omission::Unfinished);
+        }
         if native.failures > 0 {
             native.check(case, conditions)?;
             *status = if native.always_fails() { Status::Broken } else { Status::FlakyNotRepeated };
@@ -214,6 +218,9 @@ impl Examination<'_> {
         )?;
         let repeats = simulation.repeat(trace) != Ok(false);
         let has_passing_seed = !self.outcome.native.always_fails() && self.has_passing_seed();
+        // Native runs may leave files, which later simulated runs would see.
+        let is_kept = self.options.keep && repeats && has_passing_seed;
+        let share = is_kept.then(|| self.replayer().share(trace)).transpose()?;
         self.check_natively(trace)?;
         let native = &self.outcome.native;
         self.outcome.status = match (native.passes, native.failures) {
@@ -232,7 +239,7 @@ impl Examination<'_> {
         failure.path = Some(traces::save(&simulation.case, trace, None)?);
         match self.outcome.status {
             Status::Difference => self.outcome.cause = Some(Cause::of(simulation, trace)),
-            Status::Flaky if self.options.keep => self.keep(failure)?,
+            Status::Flaky if self.options.keep => self.keep(failure, share)?,
             _ => {}
         }
         Ok(())
@@ -252,7 +259,9 @@ impl Examination<'_> {
             ));
         }
         tally.writes.extend(baseline.run.writes.iter().cloned());
-        let changes = if native.may_leave_files() { &tally.writes } else { &baseline.run.changes };
+        // A baseline that has failed does not tell which files a whole run leaves.
+        let are_unknown = native.may_leave_files() || simulation.passing().is_none();
+        let changes = if are_unknown { &tally.writes } else { &baseline.run.changes };
         if native.has_run() && !changes.is_empty() {
             notes.push(format!("its native runs may have changed {}", named(changes)));
         } else if native.is_cut && simulation.passing().is_none() {

@@ -4,6 +4,7 @@ use std::fs;
 
 use seedbed_programs::harness::regressions::{Doubt, Kept};
 use seedbed_programs::harness::schedules::{Replayer, Reschedule};
+use seedbed_programs::harness::share::Share;
 use seedbed_programs::harness::test::Test;
 use seedbed_programs::harness::verdict::Verdict;
 use seedbed_support::output::unwritable;
@@ -14,16 +15,18 @@ use crate::simulation::{Simulation, Trace};
 use crate::traces::{self, Saved};
 
 impl Examination<'_> {
-    fn replayer(&self) -> Replayer<'_, Simulation> {
+    pub(super) fn replayer(&self) -> Replayer<'_, Simulation> {
         Replayer { test: self.simulation, programs: &(), jobs: (self.pace.jobs)() }
     }
 
     /// The run of the plan of `saved` that fails, under its own schedule or another one.
     fn search(&mut self, saved: &Saved) -> Result<Option<Trace>, String> {
         // The plan as it is needs no coverage run.
-        let own = Trace::record(self.simulation, &(), &saved.trace.plan)?;
-        if own.property().is_some() {
-            return Ok(Some(Trace { from: saved.trace.from.clone(), ..own }));
+        if saved.trace.processor.if_foreign().is_none() {
+            let own = Trace::record(self.simulation, &(), &saved.trace.plan)?;
+            if own.property().is_some() {
+                return Ok(Some(Trace { from: saved.trace.from.clone(), ..own }));
+            }
         }
         let found = self.replayer().search(&saved.trace, saved.share)?;
         let (path, schedules) = (saved.path.display(), found.schedules);
@@ -57,8 +60,10 @@ impl Examination<'_> {
         let Some(trace) = found else { return Ok(false) };
         self.outcome.status = Status::Reproduced;
         let is_given = self.options.replay.is_some();
-        let difference = self.simulation.difference(&saved.trace.run, &trace.run);
-        self.outcome.notes.extend(difference.into_iter().flatten().filter(|_| is_given));
+        if is_given && saved.trace.processor.if_foreign().is_none() {
+            let difference = self.simulation.difference(&saved.trace.run, &trace.run);
+            self.outcome.notes.extend(difference.into_iter().flatten());
+        }
         let (path, is_regression) = (Some(saved.path.clone()), !is_given || saved.share.is_some());
         let mut failure = Failure { path, is_regression, ..Failure::new(trace) };
         let result = self.complete(&mut failure);
@@ -72,7 +77,7 @@ impl Examination<'_> {
             return Err(UNREPEATABLE.to_owned());
         }
         if self.options.keep && self.options.replay.is_some() {
-            self.keep(failure)?;
+            self.keep(failure, None)?;
         }
         if self.options.debug {
             let (case, mut machine) = (&self.simulation.case, self.simulation.machine());
@@ -87,9 +92,9 @@ impl Examination<'_> {
         Ok(())
     }
 
-    /// Keeps `failure` as a regression trace.
-    pub(super) fn keep(&self, failure: &mut Failure) -> Result<(), String> {
-        let share = self.replayer().share(&failure.trace)?;
+    /// Keeps `failure` as a regression trace. Its `share` is measured unless it is given.
+    pub(super) fn keep(&self, failure: &mut Failure, share: Option<Share>) -> Result<(), String> {
+        let share = share.map_or_else(|| self.replayer().share(&failure.trace), Ok)?;
         let path = traces::save(&self.simulation.case, &failure.trace, Some(share))?;
         failure.kept = Some(Kept { path, share });
         Ok(())

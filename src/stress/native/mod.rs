@@ -33,7 +33,7 @@ pub struct Conditions {
     pub writes_files: bool,
 }
 
-/// Why a test that passes its seeds gets no native run.
+/// Why a test that passes its seeds has no native result.
 #[derive(Clone, Copy, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Omission {
@@ -41,6 +41,8 @@ pub enum Omission {
     Sleeps,
     /// A run would find the files that the one before has left.
     ChangesFiles,
+    /// Its only run has reached a limit that says nothing about the test.
+    Unfinished,
 }
 
 impl Display for Omission {
@@ -48,6 +50,7 @@ impl Display for Omission {
         f.write_str(match self {
             Omission::Sleeps => "no native run: it sleeps too long",
             Omission::ChangesFiles => "no native run: it leaves files changed",
+            Omission::Unfinished => "no native run has ended within its limits",
         })
     }
 }

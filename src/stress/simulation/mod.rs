@@ -11,7 +11,7 @@ mod shrink;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use seedbed_programs::harness::aim::AimedFault;
 use seedbed_programs::harness::preemptions::{PlannedPreemption, PreemptionPoints};
@@ -23,6 +23,7 @@ use seedbed_programs::harness::verdict::{Stop, Verdict};
 use seedbed_support::interrupt::interrupted;
 
 use crate::case::{Case, Harness};
+use crate::host_files;
 use crate::options::Limits;
 use coverage::Covered;
 use machine::{Machine, Record};
@@ -65,7 +66,7 @@ fn verdict_of(stop: Option<Stop>) -> Result<Verdict, String> {
 impl Simulation {
     /// Runs the baseline of `case`.
     pub fn new(case: &Case, limits: Limits) -> Result<Simulation, String> {
-        let begin = Instant::now();
+        let begin = host_files::now();
         let Record { plan, run, stop, outside, .. } =
             Machine::new(case, limits).run(&Plan::default())?;
         let mut baseline = Trace::stored("seed 0".to_owned(), verdict_of(stop)?, plan, run);
@@ -76,7 +77,7 @@ impl Simulation {
             limits,
             settings,
             baseline,
-            baseline_time: begin.elapsed(),
+            baseline_time: host_files::now() - begin,
             covered,
             has_long_runs,
         })
