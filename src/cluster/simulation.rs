@@ -181,6 +181,12 @@ pub(crate) fn jobs() -> usize {
     (cores / SIMULATIONS.load(Ordering::Relaxed).max(1)).max(1)
 }
 
+/// The note that `saved` is from another processor, if it is.
+fn foreign_origin(saved: &Saved<Test>) -> Vec<String> {
+    let note = |other| format!("the trace is from {other}, so its run can't be repeated exactly");
+    Vec::from_iter(saved.trace.processor.if_foreign().map(note))
+}
+
 impl Simulation {
     fn run_seeds(&self, seeds: Seeds) -> Result<Finding, String> {
         let (own, budget, list) = match seeds {
@@ -235,9 +241,11 @@ impl Simulation {
                 doubts.iter().for_each(|doubt| warn(&format!("{} {doubt}", path.display())));
                 Ok(None)
             }
-            Replayed::Fails(trace) => {
-                Ok(Some(self.finding(*trace, Vec::new(), Source::Kept(path.to_owned()))))
-            }
+            Replayed::Fails(trace) => Ok(Some(self.finding(
+                *trace,
+                foreign_origin(&saved),
+                Source::Kept(path.to_owned()),
+            ))),
             Replayed::TestsNothing => Err(format!(
                 "{} no longer tests anything: its last steps are not ok. Find its failure again, \
                  or delete it",
@@ -260,7 +268,11 @@ impl Simulation {
                 && let Replayed::Fails(trace) = self.replayer().replay(&saved)?
                 && trace.property().is_some()
             {
-                return Ok(Some(self.finding(*trace, Vec::new(), Source::Kept(path.clone()))));
+                return Ok(Some(self.finding(
+                    *trace,
+                    foreign_origin(&saved),
+                    Source::Kept(path.clone()),
+                )));
             }
         }
         Ok(None)
@@ -272,17 +284,14 @@ impl Simulation {
         regressions::check_fit(&self.test, saved, &path)?;
         let mut trace = Trace::record(&self.test, &self.commands, &saved.trace.plan)?;
         trace.from.clone_from(&saved.trace.from);
-        let foreign = saved.trace.processor.if_foreign();
-        let mut notes = Vec::from_iter(
-            foreign
-                .map(|it| format!("the trace is from {it}, so its run can't be repeated exactly")),
-        );
+        let mut notes = foreign_origin(saved);
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
             let Search { trace: found, schedules, .. } =
                 self.replayer().search(&saved.trace, saved.share)?;
             trace = found;
             if trace.has_failed() {
-                notes.push("the recorded schedule passes now, but this one does not".to_owned());
+                let note = "the recorded schedule passes now, but this one does not";
+                notes.extend(saved.trace.processor.if_foreign().is_none().then(|| note.to_owned()));
             } else {
                 notes.push(format!(
                     "the file records a violation of \"{property}\", which no longer occurs, not \

@@ -1,7 +1,7 @@
 //! Keeps simulated runs from seeing what a native run changes in the user's folders.
 //!
-//! A simulated run reads the host's files in place. So a test that edits a file and restores it must
-//! not run natively while any other test is simulated.
+//! A simulated run reads the host's files in place. So a test that edits a file and restores it
+//! must not run natively while any other test is simulated.
 
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant};

@@ -67,7 +67,7 @@ pub fn file_name(test: &Id, trace: &Trace) -> String {
     let title = test.to_string();
     let words = title.split(|it: char| !it.is_ascii_alphanumeric() && it != '_');
     let name = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
-    let digest = digest_of(&(&title, json!(trace.plan).to_string())) as u32;
+    let digest = digest_of(&(&title, trace.identity(json!(trace.plan).to_string()))) as u32;
     format!("{}-{digest:08x}.json", &name[..name.len().min(NAME_MAX)])
 }
 

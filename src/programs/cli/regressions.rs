@@ -54,13 +54,16 @@ impl Folder {
     pub fn replay<T: Claim>(&self, replayer: &Replayer<'_, T>) -> Result<Findings<T>, String> {
         let (mut entries, mut violation) = (Vec::new(), None);
         for path in self.files.iter().take_while(|_| !interrupted()) {
+            let (file, mut kept_on) = (path.display().to_string(), None);
             let outcome = match Saved::<T>::read(path) {
-                Some(Ok(saved)) => Some(self.outcome(replayer, path, &saved, &mut violation)?),
+                Some(Ok(saved)) => {
+                    kept_on = saved.trace.processor.if_foreign();
+                    Some(self.outcome(replayer, path, &saved, &mut violation)?)
+                }
                 Some(Err(reason)) => return Err(format!("{reason}: {RESTORE}")),
                 None => self.outcome_of_other_file(path)?,
             };
-            entries
-                .extend(outcome.map(|outcome| Entry { file: path.display().to_string(), outcome }));
+            entries.extend(outcome.map(|outcome| Entry { file, outcome, kept_on }));
         }
         Ok(Findings { replays: Replays(entries), violation })
     }

@@ -192,7 +192,10 @@ fn shrink<T: Kind>(
     let test = named.as_ref().unwrap_or(&saved.test);
     let page = options.html.as_deref();
     output::may_save(Some(out), page, &[test.named_files(), vec![input.to_owned()]].concat())?;
-    let mut trace = run_again(test, &programs, &saved.trace)?;
+    let mut trace = match saved.trace.processor.if_foreign() {
+        None => run_again(test, &programs, &saved.trace)?,
+        Some(_) => Replay::of(saved, test, &programs)?.trace,
+    };
     let progress = output::shrinking_progress(options.json);
     let budget = Budget { steps: options.max_steps, jobs: options.jobs, progress: &progress };
     let shrinking = shrink::shrink(test, &programs, &mut trace, budget)

@@ -175,8 +175,8 @@ impl Display for Doubt {
             ),
             Doubt::OtherProcessor { processor, schedules } => write!(
                 f,
-                "it was kept on {processor}, so only similar runs can be made here. It passes under \
-                 {schedules} other schedules"
+                "it was kept on {processor}, so only similar runs can be made here. It passes \
+                 under {schedules} other schedules"
             ),
             Doubt::OtherSetting(setting) => write!(f, "it was kept with `{setting}`"),
         }
@@ -231,7 +231,7 @@ pub fn file_name<T: Keep>(test: &T, trace: &Trace<T>) -> String {
     const NAME_MAX: usize = 160;
     let plan = serde_json::to_string(&trace.plan).expect("a plan is plain data");
     let name = test.name_in_files();
-    let digest = digest_of(&(&name, test.target(), plan)) as u32;
+    let digest = digest_of(&(&name, test.target(), trace.identity(plan))) as u32;
     let visible = name[..name.floor_char_boundary(NAME_MAX)].trim_start_matches('.');
     format!("{visible}-{digest:08x}.json")
 }

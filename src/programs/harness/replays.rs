@@ -4,6 +4,7 @@ use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::processor::Processor;
 use super::verdict::Verdict;
 
 /// What has become of one file.
@@ -24,6 +25,9 @@ pub enum Outcome {
 pub struct Entry {
     pub file: String,
     pub outcome: Outcome,
+    /// The processor of the trace, if it was replayed on another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_on: Option<Processor>,
 }
 
 impl Entry {
@@ -39,7 +43,8 @@ impl Entry {
                 warnings.iter().map(|warning| format!("{file} {warning}")).collect()
             }
             Outcome::Fails(verdict) => {
-                vec![format!("in the regression trace {file}, {}", verdict.clause(""))]
+                let origin = self.kept_on.map(|it| format!(" from {it}")).unwrap_or_default();
+                vec![format!("in the regression trace {file}{origin}, {}", verdict.clause(""))]
             }
             Outcome::Skipped(reason) => vec![format!("{file} is not replayed: {reason}")],
             Outcome::OfOtherTest => Vec::new(),
@@ -56,6 +61,9 @@ impl Entry {
             Outcome::OfOtherTest => json!({ "verdict": null, "reason": "it is another test's" }),
         };
         entry["file"] = json!(self.file);
+        if let Some(processor) = self.kept_on {
+            entry["kept_on"] = json!(processor);
+        }
         entry
     }
 }

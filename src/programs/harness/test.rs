@@ -113,6 +113,16 @@ impl<T: Test> Trace<T> {
         Trace { from, processor, verdict, plan, run, inputs, work, outside_writes, is_too_large }
     }
 
+    /// What tells this trace's file from others of its test: its plan, as `plan_text`, and its
+    /// processor.
+    pub fn identity(&self, plan_text: String) -> String {
+        if self.processor.is_default() {
+            plan_text
+        } else {
+            format!("{plan_text} {}", self.processor)
+        }
+    }
+
     /// Adds stacks to a violation that is about to be shown or saved.
     pub fn add_stacks(&mut self, test: &T, programs: &T::Programs) {
         if self.property().is_some() && self.is_repeatable(test) {

@@ -1,6 +1,7 @@
 //! Races between the threads of a node. The tests in Go and Python need those, and are ignored.
 
 use libtest_mimic::Trial;
+use seedbed_programs::harness::processor::Processor;
 use serde_json::Value;
 
 use crate::common::{Folder, python, test_of};
@@ -23,6 +24,7 @@ pub fn all() -> Vec<Trial> {
     ];
     let mut all = trials![
         a_race_in_rust_without_a_system_call,
+        a_race_that_was_kept_on_the_other_processor_guards_here,
         a_pass_says_where_threads_were_preempted,
         requests_overlap_and_so_do_messages,
         a_run_that_drops_most_calls_repeats,
@@ -61,6 +63,26 @@ fn a_race_in_rust_without_a_system_call() {
     let frames = Vec::from_iter(listing.lines().skip_while(|it| !it.contains(" is preempted ")));
     assert!(frames[0].contains(" (self) is preempted "), "{listing}");
     assert!(frames[1..3].iter().any(|it| it.ends_with("racy_node::next_id")), "{listing}");
+}
+
+/// Each stored trace was kept on its processor by this command, with `./self` as this program:
+/// `seedbed TEST --time-limit 10 --seeds 0..300 --keep -- ./self racy-node`.
+fn a_race_that_was_kept_on_the_other_processor_guards_here() {
+    let other = [Processor::X86_64, Processor::Arm64].into_iter().find_map(Processor::if_foreign);
+    let (folder, other) = (Folder::new(), other.unwrap());
+    let stored = format!("{}/tests/stored/race-{other}.json", env!("CARGO_MANIFEST_DIR"));
+    std::fs::create_dir(folder.path("kept")).unwrap();
+    std::fs::copy(stored, folder.path("kept/race.json")).unwrap();
+
+    let recorded = folder.expect("replay kept/race.json", 3, &format!("was recorded on {other}"));
+    assert!(recorded.contains("racy_node::next_id"), "{recorded}");
+    let origin = format!("of a trace from {other}");
+    folder.expect("replay kept/race.json --confirm-command", 0, &origin);
+
+    let test = format!("{TEST} --time-limit 10 --seeds 0 --regressions kept -- ./self racy-node");
+    folder.expect(&test, 1, &format!("in the regression trace kept/race.json from {other}, "));
+    let mended = folder.expect(&format!("{test} --lock"), 0, &format!("it was kept on {other}"));
+    assert!(mended.contains("replayed: 1 regression trace"), "{mended}");
 }
 
 fn races_in_go() {

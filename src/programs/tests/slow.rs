@@ -71,6 +71,7 @@ const SLOW: &[&str] = &[
     "a_listing_has_each_call_of_a_shrunk_run_and_few_heartbeats",
     // races.rs
     "a_race_in_rust_without_a_system_call",
+    "a_race_that_was_kept_on_the_other_processor_guards_here",
     // recovery.rs
     "a_server_that_refuses_only_cas_or_dequeue_is_a_violation",
     "a_client_that_is_never_served_is_no_violation",

@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use seedbed_programs::harness::processor::Processor;
+use serde_json::{Value, json};
+
 use crate::project::Project;
 
 pub fn a_race_is_found_replayed_debugged_and_kept() {
@@ -34,6 +37,28 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     project.run("cargo seedbed test --no-native --seeds 0").expect(0, &[kept, "is not replayed"]);
     project.write(kept, &text[..text.len() / 2]);
     project.run("cargo seedbed test").expect(2, &[kept, "is damaged"]);
+}
+
+/// The trace is forged: it names the other processor, and has none of this program's code.
+pub fn a_trace_of_the_other_processor_guards() {
+    let project = Project::new();
+    let found = project.run("cargo seedbed test race_loses --seeds 0..1000 --no-native --keep");
+    let found = found.expect(1, &["FLAKY"]);
+    let kept = project.path(found.after("kept:"));
+    let mut file: Value = serde_json::from_slice(&fs::read(&kept).unwrap()).unwrap();
+    let other = [Processor::X86_64, Processor::Arm64].into_iter().find_map(Processor::if_foreign);
+    let other = other.unwrap();
+    file["trace"]["processor"] = json!(other);
+    for planned in file["trace"]["plan"]["preemptions"].as_array_mut().unwrap() {
+        *planned.pointer_mut("/site/code").unwrap() = json!(0);
+    }
+    fs::remove_file(&kept).unwrap();
+    let foreign = kept.with_file_name("foreign.json");
+    fs::write(&foreign, file.to_string()).unwrap();
+
+    let only_seed_0 = "cargo seedbed test race_loses --seeds 0 --no-native";
+    project.run(only_seed_0).expect(1, &["REPRODUCED", &format!("of a trace from {other}")]);
+    project.run(&format!("FIXED=1 {only_seed_0}")).expect(3, &[&format!("was kept on {other}")]);
 }
 
 pub fn a_hang_has_the_stacks_of_all_threads_and_its_fix_passes() {

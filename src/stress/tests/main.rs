@@ -49,6 +49,7 @@ fn main() -> ExitCode {
         commands::symbolic_links_lead_to_the_private_files_as_they_do_natively,
         failures::a_run_that_is_far_longer_than_the_first_is_no_hang,
         failures::a_race_is_found_replayed_debugged_and_kept,
+        failures::a_trace_of_the_other_processor_guards,
         failures::a_hang_has_the_stacks_of_all_threads_and_its_fix_passes,
         verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];
