@@ -3,11 +3,12 @@
 //! A [`Process`] turns a program that talks in lines into a function: a step takes a time and
 //! perhaps a line, and returns the lines written and the time of the next wake-up. The same
 //! [`Launch`] and the same steps give the same [`Output`]s. That needs Linux 5.11 or newer on
-//! x86-64; see [`availability`]. A [`RealProcess`] runs anywhere, in real time.
+//! x86-64 or arm64; see [`availability`]. A [`RealProcess`] runs anywhere, in real time.
 //!
-//! A node in each of these runtimes has given the same run 20 times, without special settings: Go
-//! 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 20, Deno 2.8, Bun 1.3, OpenJDK 17, .NET 10
-//! and Erlang/OTP 29.
+//! On x86-64, a node in each of these runtimes has given the same run 20 times, without special
+//! settings: Go 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 20, Deno 2.8, Bun 1.3, OpenJDK
+//! 17, .NET 10 and Erlang/OTP 29. On arm64, seedbed has run only under emulation, and its
+//! `docs/arm64.md` has the limits that differ from those below.
 //!
 //! # Design
 //!

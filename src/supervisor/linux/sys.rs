@@ -27,7 +27,8 @@ use super::tracer_error::{TracerError, TracerResult};
 use super::vdso_layout::{CODE_SIZE, SHARED_SIZE, WORDS};
 use crate::namespace::IpcKind;
 
-/// The size of the smallest page that any host has. Memory within one is mapped, or not, as a whole.
+/// The size of the smallest page that any host has. Memory within one is mapped, or not, as a
+/// whole.
 pub(super) const PAGE: usize = 4096;
 
 /// The size of a page on this host.

@@ -2,6 +2,8 @@
 
 use seedbed_supervisor::{Failure, Launch, Output, Process, Rules};
 
+use crate::profile::{Engine, confine};
+
 pub const MS: u64 = 1_000_000;
 
 pub fn shell(script: &str) -> Launch {
@@ -52,4 +54,13 @@ pub fn check(launch: &Launch) {
 
 pub fn lines(launch: &Launch) -> Vec<String> {
     run(launch).into_iter().flat_map(|output| output.stdout).collect()
+}
+
+/// Runs `work` on a thread that has the restrictions of `engine`.
+pub fn inside<T: Send>(engine: Engine, work: impl FnOnce() -> T + Send) -> T {
+    let confined = || {
+        confine(engine);
+        work()
+    };
+    std::thread::scope(|scope| scope.spawn(confined).join().unwrap())
 }

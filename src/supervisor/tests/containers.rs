@@ -17,22 +17,13 @@ use seedbed_supervisor::{Failure, Launch, Process, Rules, availability};
 use syscalls::Sysno;
 
 use crate::arch::LOW_MAPPING;
-use crate::common::{check, guest, lines, run, shell, under_all_rules};
+use crate::common::{check, guest, inside, lines, run, shell, under_all_rules};
 use crate::machines::with_machines;
-use crate::profile::{Engine, confine, refuse};
+use crate::profile::{Engine, refuse};
 use crate::runners::with_c_library;
 
 const ENGINES: [Engine; 2] = [Engine::Docker, Engine::Podman];
 const NOBODY: u32 = 65_534;
-
-/// Runs `work` on a thread that has the restrictions of `engine`.
-pub fn inside<T: Send>(engine: Engine, work: impl FnOnce() -> T + Send) -> T {
-    let confined = || {
-        confine(engine);
-        work()
-    };
-    thread::scope(|scope| scope.spawn(confined).join().unwrap())
-}
 
 /// Needs the tracer to copy two descriptors, and to read the program's memory.
 fn use_a_pipe() {

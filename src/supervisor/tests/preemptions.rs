@@ -6,8 +6,7 @@ use std::thread;
 use seedbed_supervisor::local::{Coverage, Tracer, with_tracer};
 use seedbed_supervisor::{Launch, Output, Preemption, Rules, Site, SiteKind, Switch};
 
-use crate::common::{MS, guest, shell};
-use crate::containers::inside;
+use crate::common::{MS, guest, inside, shell};
 use crate::profile::Engine;
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);

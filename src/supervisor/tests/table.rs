@@ -1,4 +1,4 @@
-//! The table of system calls has every call of this processor, and the manual's page is made from it.
+//! The table of system calls has every call of this processor, and gives the manual's page.
 
 use seedbed_supervisor::syscalls::{numbers, page};
 use syscalls::Sysno;

@@ -11,8 +11,7 @@ use rustix::time::{ClockId, clock_gettime};
 use seedbed_supervisor::Rules;
 
 use crate::arch::emulated_constant;
-use crate::common::{check, guest, lines, shell};
-use crate::containers::inside;
+use crate::common::{check, guest, inside, lines, shell};
 use crate::profile::Engine;
 use crate::runners::with_c_library;
 

@@ -2,7 +2,8 @@
 //! memory.
 //!
 //! An atomic load or store is often an ordinary instruction. In optimised code it then shows only
-//! by such a conflict: another thread later writes what it has read, or uses that memory atomically.
+//! by such a conflict: another thread later writes what it has read, or uses that memory
+//! atomically.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -45,7 +45,8 @@ fn by_row(snapshot: &Snapshot, own: Frame, row: &UnwindTableRow<usize>) -> Optio
     Some(caller)
 }
 
-/// The caller's registers, if the frame pointer points to its saved value and to the return address.
+/// The caller's registers, if the frame pointer points to its saved value and to the return
+/// address.
 fn by_frame_pointer(snapshot: &Snapshot, own: Frame) -> Option<Frame> {
     let (frame, mut caller) = (own[FP].filter(|_| own[FP] >= own[SP])?, UNKNOWN);
     caller[FP] = Some(snapshot.word(frame)?);

@@ -34,8 +34,8 @@ pub fn is_breakable(_address: u64, bytes: &[u8]) -> bool {
     bytes[0] != LOCK_PREFIX || bytes[1] == LOCK_PREFIX || decoded().is_invalid()
 }
 
-/// Executes the next instruction, which is at `address`. Returns the wait status if the thread stops
-/// for another reason.
+/// Executes the next instruction, which is at `address`. Returns the wait status if the thread
+/// stops for another reason.
 pub fn step(tracee: Tracee, _address: u64) -> Result<Option<i32>> {
     tracee.single_step(BREAKPOINT_CODE)
 }

@@ -11,7 +11,7 @@ const INTRODUCTION: &str = "\
 # System calls
 
 This page says what the [supervisor](programs.md#determinism-and-its-limits) does with each system
-call of Linux on x86-64. It is generated from
+call of Linux on x86-64, and with those of them that arm64 has. It is generated from
 [the table](../src/supervisor/linux/kernel/syscalls/table.rs) that also gives the seccomp filter.
 A call of the 32-bit interface kills its process, and one of the x32 interface goes to Linux unseen.
 A stored trace keeps the rules with which it was recorded.
@@ -60,6 +60,6 @@ pub fn page() -> String {
 
 /// The number and the name of each call in the table that this processor has.
 pub fn numbers() -> Vec<(i64, &'static str)> {
-    let known = numbered_rows().filter(|(_, row)| row.note != Note::Unknown);
+    let known = numbered_rows().filter(|(_, row)| !matches!(row.note, Note::Unknown));
     known.map(|(number, row)| (number, row.name)).collect()
 }

@@ -11,8 +11,7 @@ use nix::libc;
 use nix::sys::pthread::{pthread_kill, pthread_self};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
 
-use crate::common::{check, guest};
-use crate::containers::inside;
+use crate::common::{check, guest, inside};
 use crate::profile::Engine;
 
 /// Makes the tracer fetch descriptors, by calls in the name of the first thread of the process.

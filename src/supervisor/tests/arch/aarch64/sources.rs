@@ -7,8 +7,7 @@ use nix::libc;
 use seedbed_supervisor::local::with_tracer;
 use seedbed_supervisor::{Launch, Rules};
 
-use crate::common::{guest, lines, shell};
-use crate::containers::inside;
+use crate::common::{guest, inside, lines, shell};
 use crate::profile::Engine;
 use crate::runners::{in_new_folder, run_as_node};
 

@@ -14,8 +14,7 @@ use nix::sys::signal::{SigSet, Signal};
 use seedbed_supervisor::Launch;
 use seedbed_supervisor::local::{Tracer, Zygotes, with_tracer};
 
-use crate::common::{guest, shell};
-use crate::containers::inside;
+use crate::common::{guest, inside, shell};
 use crate::inputs::{State, python};
 use crate::profile::Engine;
 
