@@ -23,6 +23,12 @@ jobs:
         shell: bash
       - run: RUSTUP_TOOLCHAIN=1.95 .ci/slow "$RUNNER_TEMP/test.log" --locked
         shell: bash
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v7
+      - run: cargo test --locked --no-fail-fast
   packages:
     runs-on: ubuntu-latest
     steps:

@@ -99,6 +99,7 @@ fn a_thread_that_spins_through_a_sequence_waits() {
             }
         });
         while !try_exchange(&TURN, 1, 1) {}
+        #[allow(clippy::missing_spin_loop, reason = "the loop is to have only atomic accesses")]
         while try_exchange(&TURN, 1, 1) || TURN.load(SeqCst) == 1 {}
     });
     launch.rules = Rules::V5;
