@@ -11,7 +11,7 @@ use nix::unistd::Pid;
 use zerocopy::{Immutable, IntoBytes};
 
 use super::abi::Rlimit;
-use super::arch::{CAN_REPLACE_ANY_CALL, NO_CALL, Registers, SYSTEM_CALL};
+use super::arch::{CAN_REPLACE_ANY_CALL, ClearedByCalls, NO_CALL, Registers, SYSTEM_CALL};
 use super::sys::{self, PAGE};
 use super::tracee::{ProcFile, Tracee, checked};
 use super::tracer_error::{TracerError, TracerResult};
@@ -171,6 +171,7 @@ pub(super) fn with_thread<T>(
     let mask_of_wait = if is_at_entry { None } else { mask_of_wait(tracee, &saved) };
     // The thread's last call must have this argument, since Linux may restart its own call with it.
     let first = if is_at_entry { saved.arguments()[0] } else { saved.argument_of_restart(tracee) };
+    let cleared = (!is_at_entry).then(|| ClearedByCalls::of(tracee));
     let mask = sys::swap_signal_mask(tracee.0, u64::MAX)?;
     let start = shared + INJECTION_OFFSET as u64;
     let mut injector = Injector {
@@ -201,5 +202,6 @@ pub(super) fn with_thread<T>(
         tracee.run_to_call_boundary()?;
     }
     saved.store(tracee)?;
+    cleared.map_or(Ok(()), |registers| registers.store(tracee))?;
     result
 }

@@ -13,6 +13,7 @@ use super::{Checked, Checker, Checks};
 use crate::crash::machine::{FOLDER, SupervisorFailure, TMP};
 use crate::crash::{Command, Fault, Test};
 use crate::harness::limits::Limits;
+use crate::harness::processor::Processor;
 use crate::harness::scratch;
 
 /// Calls `work` with a checker whose check prints a line, and then runs `script`.
@@ -75,7 +76,8 @@ fn clones_and_skipped_checks_give_the_results_of_full_checks() {
                 }
             }
             assert_eq!(skipped, 3);
-            assert!(checker.zygotes.clones() >= 3);
+            let has_zygotes = Processor::X86_64.if_foreign().is_none();
+            assert_eq!(checker.zygotes.clones() >= 3, has_zygotes);
         },
     );
 }

@@ -306,7 +306,22 @@ impl Executable {
                 &mut self.plain_passes
             }) += 1;
         }
+        self.note_outline_atomic(target, registers);
         self.candidates.entry(address).and_modify(|candidate| candidate.state = state);
+    }
+
+    /// If a thread with `registers` is in an outline atomic, notes that its caller has that call in
+    /// the place of an atomic instruction.
+    fn note_outline_atomic(&mut self, target: &mut Target<'_>, registers: &Registers) {
+        if let Some(caller) = registers.link()
+            && let Some(Candidate { found, position, .. }) = self.candidates.get(&registers.pc())
+            && found.kind == SiteKind::Atomic
+            && self.function_at(position).is_some_and(|it| is_outline_atomic(&it))
+            && let Some(call) = target.locate(caller).filter(|it| it.path == position.path)
+            && let Some(function) = self.function_at(&call)
+        {
+            self.optimisation.note_instruction(&function, caller);
+        }
     }
 
     /// Notes that the thread of `target` has just executed the instruction at `address`.

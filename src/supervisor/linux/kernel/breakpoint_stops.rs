@@ -7,7 +7,7 @@ use super::pending::Occasion;
 use super::thread::Id;
 use crate::Rules;
 use crate::core_files::Moment;
-use crate::linux::arch::{BREAKPOINT_ADVANCE, Registers};
+use crate::linux::arch::{BREAKPOINT_ADVANCE, Registers, is_at_retry};
 use crate::linux::coverage::{Coverage, Executable, Target};
 use crate::linux::displaced::Displaced;
 use crate::linux::spin::Repetitions;
@@ -84,6 +84,10 @@ impl Kernel {
     /// that ends its time slice.
     fn ends_slice_at(&mut self, id: Id, registers: &Registers, is_resumed: bool) -> Result<bool> {
         let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
+        let breakpoints = &self.process(process)?.image.breakpoints;
+        if is_at_retry(registers, &|address, length| breakpoints.read(tracee, address, length)) {
+            return Ok(false);
+        }
         let occasion = Occasion::Instruction { address: registers.pc(), is_resumed };
         let callers = match self.pending.needs_callers(occasion) {
             true => self.process(process)?.image.unwinder.callers(tracee, registers).names,

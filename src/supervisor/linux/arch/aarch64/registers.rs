@@ -18,6 +18,9 @@ pub const VECTOR_REGISTERS: i32 = libc::NT_PRFPREG;
 pub const CAN_REPLACE_ANY_CALL: bool = false;
 
 const NT_ARM_SYSTEM_CALL: i32 = 0x404;
+const NT_ARM_SVE: i32 = 0x405;
+/// The flag of that set's header which says that the registers of SVE are in use.
+const SVE_PT_REGS_SVE: u32 = 1;
 /// The mask of the bits of `pstate` that instructions set: N, Z, C and V.
 pub(super) const CONDITION_FLAGS: u64 = 0xf000_0000;
 /// The results by which Linux restarts an interrupted call.
@@ -53,6 +56,28 @@ pub struct Registers {
 pub fn floating_point_state(tracee: Tracee) -> Result<impl PartialEq + use<>> {
     let mut vectors = [0_u128; 32];
     read_register_set(tracee.0, VECTOR_REGISTERS, vectors.as_mut_bytes()).map(|_| vectors)
+}
+
+/// The registers that Linux clears at each system call, and that [`Registers`] lacks: those of SVE,
+/// if the thread is using them. That feature is hidden, but a build for one processor does not ask.
+pub struct ClearedByCalls(Option<Vec<u8>>);
+
+impl ClearedByCalls {
+    pub fn of(tracee: Tracee) -> Self {
+        let read = || {
+            // This is `user_sve_header`. A processor without SVE refuses the request.
+            let mut header = [0_u32; 4];
+            read_register_set(tracee.0, NT_ARM_SVE, header.as_mut_bytes()).ok()?;
+            let [size, _, _, flags] = header;
+            let mut set = (flags & SVE_PT_REGS_SVE != 0).then(|| vec![0; size as usize])?;
+            read_register_set(tracee.0, NT_ARM_SVE, &mut set).ok().map(|_| set)
+        };
+        Self(read())
+    }
+
+    pub fn store(self, tracee: Tracee) -> Result<()> {
+        self.0.map_or(Ok(()), |set| write_register_set(tracee.0, NT_ARM_SVE, &set))
+    }
 }
 
 impl Registers {

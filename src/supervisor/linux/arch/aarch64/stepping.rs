@@ -1,11 +1,12 @@
 //! Breakpoints and single steps.
 
 use nix::{Result, libc};
-use yaxpeax_arm::armv8::a64::Operand;
+use yaxpeax_arm::armv8::a64::{Opcode, Operand};
 
 use super::Flow;
 use super::instruction::{Instruction, LENGTH_MAX, WORD};
 use super::registers::Registers;
+use crate::linux::arch::types::ReadCode;
 use crate::linux::tracee::Tracee;
 
 /// `brk #0`.
@@ -26,6 +27,21 @@ pub fn is_lock_prefix(_byte: u8) -> bool {
 /// then its code.
 pub fn is_breakable(address: u64, _bytes: &[u8]) -> bool {
     address.is_multiple_of(WORD as u64)
+}
+
+/// Whether a thread with `registers` is about to repeat an atomic instruction that has failed by
+/// chance: it is at the branch after the store of an exclusive sequence, and that store has failed,
+/// as it does after an interrupt.
+pub fn is_at_retry(registers: &Registers, read: ReadCode<'_>) -> bool {
+    let address = registers.pc().wrapping_sub(WORD as u64);
+    let Ok(code) = read(address, 2 * WORD) else { return false };
+    let store = Instruction::single(address, &code);
+    let branch = Instruction::single(registers.pc(), &code[WORD..]);
+    let Operand::Register(_, status) = store.operands[0] else { return false };
+    store.exclusive_store_size().is_some()
+        && matches!(branch.opcode, Opcode::CBZ | Opcode::CBNZ)
+        && matches!(branch.operands[0], Operand::Register(_, tested) if tested == status)
+        && registers.value(status) != 0
 }
 
 fn instruction_at(tracee: Tracee, address: u64) -> Instruction {

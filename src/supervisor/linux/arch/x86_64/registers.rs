@@ -28,6 +28,20 @@ pub fn floating_point_state(tracee: Tracee) -> Result<impl PartialEq + use<>> {
     ptrace::getregset::<NT_PRFPREG>(tracee.0).map(|it| (it.st_space, it.xmm_space))
 }
 
+/// The registers that Linux clears at each system call, and that [`Registers`] lacks. There are
+/// none.
+pub struct ClearedByCalls;
+
+impl ClearedByCalls {
+    pub fn of(_tracee: Tracee) -> Self {
+        Self
+    }
+
+    pub fn store(self, _tracee: Tracee) -> Result<()> {
+        Ok(())
+    }
+}
+
 impl Registers {
     pub fn of(tracee: Tracee) -> Result<Self> {
         ptrace::getregs(tracee.0).map(Self)

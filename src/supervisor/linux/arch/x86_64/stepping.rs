@@ -5,6 +5,8 @@ use nix::{Result, libc};
 
 use super::code::is_load;
 use super::instruction::Instruction;
+use super::registers::Registers;
+use crate::linux::arch::types::ReadCode;
 use crate::linux::tracee::Tracee;
 
 /// `int3`.
@@ -24,6 +26,12 @@ const JUMP_BACK: [u8; 6] = [0xff, 0x25, 0, 0, 0, 0];
 /// Whether `byte` has the value of a prefix that makes the next instruction atomic.
 pub fn is_lock_prefix(byte: u8) -> bool {
     byte == LOCK_PREFIX
+}
+
+/// Whether a thread with `registers` is about to repeat an atomic instruction that has failed by
+/// chance. No instruction does that here.
+pub fn is_at_retry(_registers: &Registers, _read: ReadCode<'_>) -> bool {
+    false
 }
 
 /// Whether the instruction at `address` can have a breakpoint. `bytes` has the byte before it, and

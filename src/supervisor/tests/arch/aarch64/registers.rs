@@ -1,15 +1,18 @@
-//! The two registers that ptrace does not show as they are: `x7`, and the first argument of a call.
+//! The registers that an injected call could change: `x7` and the first argument of a call, which
+//! ptrace does not show as they are, and those of SVE.
 
 use std::arch::asm;
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::fd::AsRawFd;
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::thread;
 use std::time::Duration;
 
 use nix::libc;
 use nix::sys::pthread::{pthread_kill, pthread_self};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
+use seedbed_supervisor::Rules;
 
 use crate::common::{check, guest, inside};
 use crate::profile::Engine;
@@ -57,6 +60,48 @@ fn a_system_call_keeps_x7() {
             }
         });
     }));
+}
+
+/// The first thread spins with a mask in a register, which is a predicate if the processor has SVE.
+#[test]
+fn a_thread_that_is_outside_of_a_call_keeps_its_vector_registers() {
+    const PR_SVE_GET_VL: i32 = 51;
+    static IS_DONE: AtomicU32 = AtomicU32::new(0);
+    let mut launch = guest(|| {
+        in_first_thread(|| {
+            thread::spawn(|| {
+                thread::sleep(Duration::from_millis(10));
+                use_a_pipe();
+                IS_DONE.store(1, SeqCst);
+            });
+            let has_sve = u64::from(std::env::var_os("HAS_SVE").is_some());
+            let lanes: u64;
+            // SAFETY: the code only reads `IS_DONE`, and uses SVE only if the processor has it.
+            unsafe {
+                asm!(
+                    ".arch_extension sve",
+                    "movi v0.2d, #0xff",
+                    "cbz x1, 2f",
+                    "ptrue p0.b",
+                    "2: ldar w2, [x0]",
+                    "cbz w2, 2b",
+                    "fmov x2, d0",
+                    "cbz x1, 3f",
+                    "cntp x2, p0, p0.b",
+                    "3:",
+                    in("x0") IS_DONE.as_ptr(), in("x1") has_sve, out("x2") lanes,
+                    out("v0") _, out("p0") _,
+                );
+            }
+            assert!(lanes >= 16, "{lanes}");
+        });
+    });
+    launch.rules = Rules::V5;
+    // SAFETY: the call uses no memory.
+    if unsafe { libc::prctl(PR_SVE_GET_VL) } > 0 {
+        launch.environment.push(("HAS_SVE".into(), "1".into()));
+    }
+    check_everywhere(&launch);
 }
 
 #[test]

@@ -34,33 +34,58 @@ fn try_exchange(word: &AtomicU32, expected: u32, new: u32) -> bool {
     status == 0
 }
 
-/// A program that wakes a second thread when it gets a line, and counts to 5. That thread prints
-/// the count as soon as it runs.
+/// Stores `new` in `word` by a loop of attempts, of which the first loads from `first`. That attempt
+/// may fail if the two differ, as it would after an interrupt.
+#[inline(never)]
+fn store_by_attempts(word: &AtomicU32, first: &AtomicU32, new: u32) {
+    // SAFETY: the sequence is an atomic access to `word`.
+    unsafe {
+        asm!(
+            "2: ldaxr {status:w}, [{source}]",
+            "mov {source}, {word}",
+            "stlxr {status:w}, {new:w}, [{word}]",
+            "cbnz {status:w}, 2b",
+            word = in(reg) word.as_ptr(),
+            source = inout(reg) first.as_ptr() => _,
+            new = in(reg) new,
+            status = out(reg) _,
+        );
+    }
+}
+
+/// A program that wakes a second thread when it gets a line, and counts to 5 with the function that
+/// the line names. That thread prints the count as soon as it runs.
 fn program() -> Launch {
+    static ELSEWHERE: AtomicU32 = AtomicU32::new(0);
     let mut launch = guest(|| {
         let counter: &AtomicU32 = Box::leak(Box::default());
         let other = thread::spawn(|| {
             thread::park();
             println!("{}", counter.load(SeqCst));
         });
-        for _ in std::io::stdin().lines() {
+        for function in std::io::stdin().lines().map(Result::unwrap) {
             other.thread().unpark();
-            (0..black_box(5)).for_each(|old| while !try_exchange(counter, old, old + 1) {});
+            for old in 0..black_box(5) {
+                match function.as_str() {
+                    "try_exchange" => while !try_exchange(counter, old, old + 1) {},
+                    _ => store_by_attempts(counter, &ELSEWHERE, old + 1),
+                }
+            }
         }
     });
     launch.rules = Rules::V5;
     launch
 }
 
-/// The preemption points in `try_exchange`, and the number of passes through its sequence.
-fn covered(launch: &Launch) -> (Vec<Site>, u32) {
+/// The preemption points in `function`, and the number of passes through its sequence.
+fn covered(launch: &Launch, function: &str) -> (Vec<Site>, u32) {
     let cover = with_tracer(|tracer| {
         let (mut process, mut coverage) = (tracer.spawn(launch).unwrap(), Coverage::default());
         process.step_with_coverage(0, &mut coverage);
         coverage.begin();
-        process.queue("");
+        process.queue(function);
         assert_eq!(process.step_with_coverage(MS, &mut coverage).stdout, ["5"]);
-        let is_own = |site: &Site| site.function.iter().any(|it| it.ends_with("::try_exchange"));
+        let is_own = |site: &Site| site.function.iter().any(|it| it.ends_with(function));
         let points = coverage.sync_points().into_iter().filter(|point| is_own(&point.site));
         let passes = points.map(|point| point.passes).sum();
         (coverage.sites().into_iter().filter(is_own).collect(), passes)
@@ -68,23 +93,34 @@ fn covered(launch: &Launch) -> (Vec<Site>, u32) {
     cover.unwrap()
 }
 
-#[test]
-fn a_sequence_is_one_atomic_instruction_that_succeeds_at_a_breakpoint() {
+/// Asserts that a preemption at the fourth pass through the sequence of `function`, which has
+/// `length` bytes, comes before or after the fourth count.
+fn assert_one_pass_for_each_count(function: &str, length: u64) {
     let launch = program();
-    let (sites, passes) = covered(&launch);
+    let (sites, passes) = covered(&launch, function);
     let [atomic, after] = &sites[..] else { panic!("{sites:#?}") };
     assert_eq!((atomic.kind, after.kind), (SiteKind::Atomic, SiteKind::AfterAtomic));
-    assert_eq!((after.address - atomic.address, passes), (16, 5));
+    assert_eq!((after.address - atomic.address, passes), (length, 5));
     for (site, count) in [(atomic, "3"), (after, "4")] {
         let output = with_tracer(|tracer| {
             let mut process = tracer.spawn(&launch).unwrap();
             process.step(0);
             process.preempt(Preemption::new(Some(site.clone()), 3, 150));
-            process.queue("");
+            process.queue(function);
             process.step(MS)
         });
         assert_eq!(output.unwrap().stdout, [count]);
     }
+}
+
+#[test]
+fn a_sequence_is_one_atomic_instruction_that_succeeds_at_a_breakpoint() {
+    assert_one_pass_for_each_count("try_exchange", 16);
+}
+
+#[test]
+fn a_store_that_fails_by_chance_counts_as_no_pass() {
+    assert_one_pass_for_each_count("store_by_attempts", 12);
 }
 
 /// The sequence leaves early in the first loop, and stores the same value in the second.

@@ -4,6 +4,7 @@ use std::arch::asm;
 use std::time::Duration;
 
 use nix::libc;
+use nix::sys::signal::SigSet;
 use seedbed_supervisor::local::with_tracer;
 use seedbed_supervisor::{Launch, Rules};
 
@@ -40,6 +41,41 @@ fn the_counter_follows_the_virtual_clock() {
         println!("{before} {after}");
     }));
     assert_eq!(lines(&launch), lines(&launch));
+}
+
+/// Reads the counter by code that is in no file, and so has no patch.
+fn counter_in_generated_code() -> u64 {
+    // These are `mrs x0, cntvct_el0` and `ret`.
+    const CODE: [u32; 2] = [0xd53b_e040, 0xd65f_03c0];
+    let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANON);
+    // SAFETY: the new page gets a function. Linux makes the caches coherent at the `mprotect`.
+    unsafe {
+        let page = libc::mmap(std::ptr::null_mut(), size_of_val(&CODE), access, flags, -1, 0);
+        page.cast::<[u32; 2]>().write(CODE);
+        assert_eq!(libc::mprotect(page, size_of_val(&CODE), libc::PROT_READ | libc::PROT_EXEC), 0);
+        std::mem::transmute::<*mut libc::c_void, extern "C" fn() -> u64>(page)()
+    }
+}
+
+/// The trap is a `SIGSEGV`, for which Rust has a handler.
+#[test]
+fn generated_code_reads_the_virtual_counter_if_linux_can_trap_it() {
+    let launch = under_latest_rules(guest(|| {
+        let caught = || {
+            let status = std::fs::read_to_string("/proc/self/status").unwrap();
+            status.lines().find(|line| line.starts_with("SigCgt:")).unwrap().to_owned()
+        };
+        let handlers = caught();
+        SigSet::all().thread_block().unwrap();
+        let before = counter_in_generated_code();
+        std::thread::sleep(Duration::from_secs(100));
+        println!("{}", (counter_in_generated_code() - before) / frequency() == 100);
+        assert_eq!(caught(), handlers);
+    }));
+    let mut mode = 0;
+    // SAFETY: the call writes one integer.
+    let can_trap = unsafe { libc::prctl(libc::PR_GET_TSC, &raw mut mode) } == 0;
+    assert_eq!(lines(&launch).last(), Some(&can_trap.to_string()));
 }
 
 /// A processor without `rndr` gets the numbers too, since the instruction is never executed.
