@@ -24,8 +24,12 @@ jobs:
       - run: RUSTUP_TOOLCHAIN=1.95 .ci/slow "$RUNNER_TEMP/test.log" --locked
         shell: bash
   arm64:
+    strategy:
+      fail-fast: false
+      # The libraries of Debian 13 use pointer authentication and `clone3`.
+      matrix: { debian: [bookworm, trixie] }
     runs-on: ubuntu-24.04-arm
-    container: rust:1.95-bookworm
+    container: rust:1.95-${{ matrix.debian }}
     steps:
       - uses: actions/checkout@v7
       - run: cargo test --locked --no-fail-fast

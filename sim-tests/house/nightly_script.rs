@@ -12,12 +12,13 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 11] = [
+const PROGRAMS: [(&str, &str); 12] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
     ("sudo", ""),
     (".ci/arm64", ""),
+    (".ci/arm64-examples", ""),
     (".ci/containers", ""),
     (".ci/wine", ""),
     ("sim-tests/existing-tests/measure.py", ""),
