@@ -89,12 +89,6 @@ impl Folder {
     }
 }
 
-/// The part of the guide `docs/existing-code.md` that has this heading.
-pub fn part_of_guide(heading: &str) -> &'static str {
-    let mut parts = include_str!("../../../docs/existing-code.md").split("\n## ");
-    parts.find(|part| part.starts_with(heading)).expect("the guide has this part")
-}
-
 /// The first code block of a page that is in this language.
 pub fn first_block<'a>(page: &'a str, language: &str) -> &'a str {
     let mut blocks = page.split("```").skip(1).step_by(2);

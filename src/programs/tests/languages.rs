@@ -2,7 +2,7 @@
 
 use libtest_mimic::Trial;
 
-use crate::common::{Folder, SMALL, first_block, part_of_guide, python};
+use crate::common::{Folder, SMALL, first_block, python};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/programs");
 
@@ -48,7 +48,7 @@ fn the_example_in_javascript() {
 }
 
 fn the_commands_of_the_manual_print_what_it_shows() {
-    let (folder, part) = (Folder::new(), part_of_guide("A program"));
-    folder.write("ids.py", first_block(part, "python"));
-    folder.expect_as_on_page(&part.replace("-- python3 ", &format!("-- '{}' ", python())));
+    let (folder, page) = (Folder::new(), include_str!("../../../docs/first-program.md"));
+    folder.write("ids.py", first_block(page, "python"));
+    folder.expect_as_on_page(&page.replace("-- python3 ", &format!("-- '{}' ", python())));
 }

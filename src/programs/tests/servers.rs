@@ -3,7 +3,7 @@
 use libtest_mimic::Trial;
 use serde_json::Value;
 
-use crate::common::{Folder, first_block, part_of_guide};
+use crate::common::{Folder, first_block};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/servers");
 
@@ -105,9 +105,9 @@ fn the_start_works() {
 }
 
 fn nightly_the_page_on_real_servers_shows_what_is_printed() {
-    let (folder, part) = (Folder::new(), part_of_guide("Real servers"));
-    folder.expect_as_on_page(part);
+    let (folder, page) = (Folder::new(), include_str!("../../../docs/first-cluster.md"));
+    folder.expect_as_on_page(page);
     let file = folder.read("store/cluster.toml");
-    assert!(file.contains(first_block(part, "toml")), "the guide's file is no excerpt of {file}");
+    assert!(file.contains(first_block(page, "toml")), "the guide's file is no excerpt of {file}");
     Folder::new().expect_as_on_page(include_str!("../../../docs/regressions.md"));
 }
