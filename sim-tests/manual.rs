@@ -16,6 +16,7 @@ mod several_protocols;
 mod simulation;
 mod stateright;
 mod tables;
+mod troubleshooting;
 
 use crate::house::sources;
 use crate::links::pages;
