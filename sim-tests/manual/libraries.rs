@@ -1,4 +1,4 @@
-//! The host in `docs/existing-code.md`. It is that of `seedbed new --library`.
+//! The host in `docs/first-library.md`. It is that of `seedbed new --library`.
 
 #[path = "../../src/seedbed/cli/new/library/stand_in.rs.txt"]
 mod stand_in;
@@ -9,11 +9,11 @@ use seedbed::library::{Adapter, Context, Input, Library, Opaque};
 use seedbed::prelude::*;
 
 /// A node. It needs no `Clone`, `Eq`, `Hash`, `Debug` or `Send`.
-struct Host(Peer);
+pub struct Host(Peer);
 
 /// What properties and counterexamples see of a node. It need not be the whole state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct View {
+pub struct View {
     has_token: bool,
 }
 
@@ -72,8 +72,7 @@ fn the_host_keeps_one_token_unless_it_forgets() {
     assert!(report.contains("n1.has_token: false -> true"), "{report}");
 
     // The guide's listing has these steps. `...` stands for the rest of a step.
-    let guide = include_str!("../../docs/existing-code.md");
-    let (_, guide) = guide.split_once("\n## A library").expect("the guide has this part");
+    let guide = include_str!("../../docs/first-library.md");
     let listing = guide.split("```").find_map(|block| block.strip_prefix("text\n"));
     let without_spaces = |text: &str| String::from_iter(text.split_whitespace());
     for shown in listing.expect("the guide has a listing").lines().flat_map(|it| it.split("...")) {
