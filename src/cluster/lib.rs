@@ -1,9 +1,15 @@
-//! Deterministic simulation of unchanged services, from a `#[test]`.
+//! Deterministic simulation of unchanged services, from a `#[test]`. It finds bugs that need a
+//! crash, a partition or a race, and repeats them. It needs [Linux](#platforms).
 //!
 //! A [`Cluster`] has servers and clients, which are closures or outside commands. Each is a *node*:
 //! a process on a simulated machine, with a host name and a disk. A seed decides the latencies, the
 //! faults, the order of threads and all random bytes, and time is virtual. Your code and its
 //! dependencies stay as they are, because a supervisor intercepts their system calls.
+//!
+//! # Example
+//!
+//! Two clients deposit money in a bank, under partitions and power losses. A *step* is one piece of
+//! a client's work, here one deposit. The client marks a step as *ok* if it has succeeded.
 //!
 //! ```no_run
 //! # mod bank {
@@ -34,16 +40,28 @@
 //!     .assert_holds();
 //! ```
 //!
-//! A [script](Cluster::script) chooses faults by itself, between its own requests.
-//! A [`CrashTest`] needs no cluster: it crashes one closure at each of its system calls.
+//! A [script](Cluster::script) chooses faults by itself, between its own requests. A [`CrashTest`]
+//! needs no cluster: it crashes one closure at each system call that changes or syncs a file.
+//!
+//! # Where to go next
+//!
+//! `seedbed new NAME --service` creates a crate with such a test. In the manual, which is in
+//! seedbed's repository, `docs/first-service.md` finds, reads, fixes and keeps a first bug.
+//!
+//! | you want to | use |
+//! |---|---|
+//! | find a flaky test among those that you have | `cargo seedbed test` |
+//! | test servers or crash a command without writing Rust | `seedbed test`, `seedbed crash` |
+//! | check a design in every interleaving | the crate `seedbed` |
+//! | check a recorded history of any system | the crate `seedbed-judge` |
 //!
 //! # A run
 //!
 //! 1. The [servers](Server) start. When all are ready, the program
 //!    [before the load](Cluster::before_load) runs, and then the clients start.
-//! 2. For the [`duration`](Cluster::duration), the clients get steps, and faults come and go.
-//!    A step is left out if all clients are busy. A crashed server starts again, with its files.
-//!    In one seed in four, a [long fault](Cluster::long_faults) prolongs this.
+//! 2. The *load* lasts for the [`duration`](Cluster::duration): the clients get steps, and faults
+//!    come and go. A step is left out if all clients are busy. A crashed server starts again, with
+//!    its files. In one seed in four, a [long fault](Cluster::long_faults) prolongs the load.
 //! 3. After the [`recovery`](Cluster::recovery), each client gets a step a second until one is ok.
 //! 4. The clients get no further step, make their last checks, and return.
 //!
@@ -64,10 +82,13 @@
 //! | the name of an [invariant](Cluster::invariant) | the published values contradict it |
 //! | a consistency model | the clients' history contradicts it; see `Cluster::history` |
 //!
-//! A test is *vacuous*, and fails, if no step is ok, if one of its kinds of fault never hits
-//! anything before a step that is ok, if its clients all return before the recovery from its
-//! faults, if no server answers a client after its last start, or if a
-//! [required](Cluster::require) assertion never holds.
+//! A test that violates no property still fails if it has tested too little. It is *vacuous* if:
+//!
+//! - no step is ok;
+//! - one of its kinds of fault never hits anything before a step that is ok;
+//! - its clients all return before the recovery from its faults;
+//! - no server answers a client after its last start; or
+//! - a [required](Cluster::require) assertion never holds.
 //!
 //! Panics are seen through a panic hook. A service may set its own, but it must then call or drop
 //! the one that it takes. Of an outside command, only the exit is seen.

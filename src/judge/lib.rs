@@ -2,14 +2,56 @@
 //! isolation levels. It reads Jepsen's and Porcupine-style histories, and is the library behind
 //! `seedbed judge`.
 //!
+//! A *history* is a log of the calls that clients made on a system, and of the responses that they
+//! got. The system can be in any language.
+//!
+//! # Example
+//!
+//! One client writes a key. Afterwards another client reads that key, and finds nothing:
+//!
+//! ```
+//! use seedbed_judge::{BUDGET, judge_file};
+//!
+//! let events = [
+//!     r#"{"process":0,"type":"invoke","f":"put","key":"x","value":"a"}"#,
+//!     r#"{"process":0,"type":"ok","f":"put","key":"x"}"#,
+//!     r#"{"process":1,"type":"invoke","f":"get","key":"x"}"#,
+//!     r#"{"process":1,"type":"ok","f":"get","key":"x","value":null}"#,
+//! ];
+//! let folder = tempfile::tempdir()?;
+//! let file = folder.path().join("history.jsonl");
+//! std::fs::write(&file, events.join("\n"))?;
+//!
+//! // The read is stale, so linearizability is violated.
+//! let judgement = judge_file(&file, "kv", &["linearizable"], None, BUDGET)?;
+//! assert_eq!(judgement.exit_status(), 1, "{judgement}");
+//!
+//! // Sequential consistency allows a client to lag behind.
+//! let judgement = judge_file(&file, "kv", &["sequential"], None, BUDGET)?;
+//! assert_eq!(judgement.exit_status(), 0, "{judgement}");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Verdicts
+//!
 //! To *judge* a history is to check it against a model, and every [`Verdict`] comes with evidence.
 //! If the model *holds*, the verdict has a [`Witness`], which a small independent checker confirms.
 //! If the model is *violated*, the verdict has a [`Core`]: a counterexample whose calls contradict
 //! the model by themselves. If the budget runs out, the verdict is *unknown*, with the progress so
 //! far.
 //!
+//! # Where to start
+//!
 //! [`judge_file`] checks a history file. [`linearizable()`] checks a [`history::History`] that is
-//! in memory, such as one from a [`history::Recorder`].
+//! in memory, such as one from a [`history::Recorder`]. In the manual, which is in seedbed's
+//! repository, `docs/first-history.md` shows how to record a history and how to read the verdict.
+//!
+//! This crate runs no system. To get histories under faults, run your service unchanged with the
+//! crate `seedbed-cluster`, or your servers with `seedbed test`. To check a design in every
+//! interleaving, write it as a state machine with the crate `seedbed`. All three use these
+//! checkers.
+//!
+//! # Modules
 //!
 //! | module | contents |
 //! |---|---|

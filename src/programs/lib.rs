@@ -1,6 +1,7 @@
 //! Deterministic simulation of real servers, and of programs that speak the protocol of Jepsen's
-//! [Maelstrom](https://github.com/jepsen-io/maelstrom). This is the command `seedbed test`, which
-//! `docs/servers.md` and `docs/programs.md` describe.
+//! [Maelstrom](https://github.com/jepsen-io/maelstrom). This package has the commands
+//! `seedbed test` and `seedbed crash`, which `docs/servers.md`, `docs/programs.md` and
+//! `docs/crashes.md` describe. It has no stable interface: in a `#[test]`, use `seedbed-cluster`.
 //!
 //! A seed becomes a *plan*: calls, faults and preemptions, each with its time. Real processes
 //! execute the plan, and the judges check the history of that *run*. Under the supervisor, a run is
@@ -11,13 +12,13 @@
 //! | `harness` | seeds, verdicts, shrinking, files and reports, for any kind of test | |
 //! | `servers` | real servers over virtual TCP, from a cluster file | `harness` |
 //! | `maelstrom` | programs that exchange messages over standard input and output | `harness` |
-//! | `crash` | one command, crashed at each of its system calls | `harness`, `servers` |
+//! | `crash` | one command, crashed where it changes or syncs a file | `harness`, `servers` |
 //! | `cli` | the commands | all |
 //!
 //! The default feature `cli` adds `cli`, and `maelstrom`, whose pages need the package `seedbed`.
 //! Without it, this package depends on neither clap nor the engine, and only the feature `judge`
 //! adds the checkers of histories. `harness`, `servers` and `crash` are public only for other
-//! packages of seedbed, and have no stable interface.
+//! packages of seedbed.
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 

@@ -1,8 +1,19 @@
-//! **seedbed** is a testbed for deterministic simulation testing and model checking of distributed
-//! protocols. You write a protocol once, as a sans-IO state machine. The model checker explores
-//! every interleaving of a small configuration, and the simulator runs many seeds of a large one,
-//! with fault injection. seedbed also checks histories for linearizability, weaker consistency
-//! models and isolation levels.
+//! **seedbed** finds bugs that need a crash, a partition or a race, and repeats them. It has two
+//! ways in, and it also checks recorded histories:
+//!
+//! | you want to | use |
+//! |---|---|
+//! | run your code unchanged, on Linux | the crate `seedbed-cluster`, or the commands below |
+//! | check a design that you write as a state machine | this crate |
+//! | check a recorded history of any system | the crate `seedbed-judge`, which is [`judge`] here |
+//!
+//! For unchanged code, a supervisor controls the program's time, network, disk and threads.
+//! `seedbed-cluster` runs a service that way in a `#[test]`, `cargo seedbed test` runs the tests
+//! that you have, `seedbed test` runs real servers, and `seedbed crash` crashes one command.
+//!
+//! With this crate, you write a protocol once, as a sans-IO state machine. The model checker
+//! explores every interleaving of a small configuration. The simulator runs many seeds of a large
+//! one, with fault injection.
 //!
 //! # Example
 //!
@@ -57,9 +68,10 @@
 //!   choices and replies.
 //! - [`scenario::Scenario`] has a method for each setting, fault budget and kind of property, and
 //!   `check` and `simulate` to run them.
-//! - The manual is in the repository's `docs` folder. `docs/glossary.md` explains seedbed's own
-//!   words. The search box of this documentation also knows the field's terms: a search for
-//!   *invariant* finds `Scenario::always`.
+//! - The manual is in the repository's `docs` folder. `docs/tutorial.md` builds a first protocol,
+//!   and `docs/glossary.md` explains seedbed's own words.
+//! - The search box of this documentation also knows the field's terms: a search for *invariant*
+//!   finds `Scenario::always`.
 //!
 //! # Modules
 //!

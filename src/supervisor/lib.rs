@@ -1,9 +1,16 @@
 //! Runs unchanged programs deterministically, with virtual time and seeded randomness.
 //!
+//! This package has no stable interface. To test your code under the supervisor, use the crate
+//! `seedbed-cluster`, or the commands `cargo seedbed test`, `seedbed test` and `seedbed crash`.
+//!
 //! A [`Process`] turns a program that talks in lines into a function: a step takes a time and
 //! perhaps a line, and returns the lines written and the time of the next wake-up. The same
 //! [`Launch`] and the same steps give the same [`Output`]s. That needs Linux 5.11 or newer on
 //! x86-64 or arm64; see [`availability`]. A [`RealProcess`] runs anywhere, in real time.
+//!
+//! A seed repeats its run only under the same revision of the [`Rules`]. This page describes the
+//! latest one, [`Rules::V5`], which a caller must select in [`Launch::rules`]. The default is the
+//! first revision. The documentation of each revision says what it adds.
 //!
 //! On x86-64, a node in each of these runtimes has given the same run 20 times, without special
 //! settings: Go 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 20, Deno 2.8, Bun 1.3, OpenJDK
@@ -47,17 +54,17 @@
 //!   All that was written survives the program's end. `fsync` does nothing, unless `seedbed test`
 //!   gives the program a disk that can lose power. Such a loss undoes no write outside the working
 //!   directory, and no change of permissions, owners, times or extended attributes.
-//! - Before [`Rules::V4`], the instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are
-//!   not seeded, and `cpuid` names the real processor. Since then, that holds only for code without
-//!   an entry in `.eh_frame`, and for the dynamic linker.
+//! - The instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are seeded, and `cpuid`
+//!   does not tell which real processor runs a thread. Neither holds in the dynamic linker, or in
+//!   code without an entry in `.eh_frame`.
 //! - `rdtsc` and these instructions unblock `SIGSEGV` in a thread that blocks it. Its handler is
 //!   then lost if it has `SA_RESETHAND`, and may be lost unless the thread also blocks `SIGBUS`.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.
 //! - seedbed's `docs/system-calls.md` has the limits of each system call. Some fail with `ENOSYS`,
-//!   such as those of `io_uring`, and `signalfd` before [`Rules::V3`]. [`Output::unsupported_call`]
-//!   names such a call. Waiting in a call that is not emulated ends in [`Failure::Blocked`].
-//! - Since [`Rules::V2`], frequent system calls have their code patched. A program that checks its
-//!   own code sees that, and a bad pointer in such a call raises `SIGSEGV`, and gives no `EFAULT`.
+//!   such as those of `io_uring`. [`Output::unsupported_call`] names such a call. Waiting in a call
+//!   that is not emulated ends in [`Failure::Blocked`].
+//! - Frequent system calls have their code patched. A program that checks its own code sees that,
+//!   and a bad pointer in such a call raises `SIGSEGV`, and gives no `EFAULT`.
 //! - A breakpoint or a probe for a spin resets the handler of `SIGTRAP`, if the thread blocks that.
 //!   An emulated instruction does the same to `SIGSEGV`.
 //! - CPU time and memory are sampled, so the step that exceeds their limits may vary.

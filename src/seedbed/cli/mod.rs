@@ -1,5 +1,5 @@
-//! The `seedbed` command line. A crate gets every command for its own scenarios by calling
-//! [`main`].
+//! The `seedbed` command line. A crate gets it for its own scenarios by calling [`main`]. It then
+//! has every command except `test`, `stress`, `crash` and `new --cluster`.
 //!
 //! The exit status is 0 if all results are as expected, 1 if a verdict is unexpected, 2 for a usage
 //! error or invalid input, and 3 if there is no verdict, for example because a budget ran out.
