@@ -71,22 +71,58 @@ fn words() -> Result<Vec<String>, String> {
     Ok(words)
 }
 
+/// The layout of a help in which these `examples` follow the summary, as in that of `seedbed`.
+fn with_examples(examples: &[&str]) -> String {
+    let examples = examples.join("\n  ");
+    format!(
+        "{{about}}\n\n\x1b[1m\x1b[4mExamples:\x1b[0m\n  {examples}\n\n\
+         {{usage-heading}} {{usage}}\n\n{{all-args}}{{after-help}}"
+    )
+}
+
 fn definition() -> Command {
     let test = Options::augment_args(Command::new("test"))
         .about("Builds your tests as `cargo test` does, and runs each under seeds")
         .override_usage("cargo seedbed test [OPTIONS] [FILTER] [-- LIBTEST'S OPTIONS]")
+        .help_template(with_examples(&[
+            "cargo seedbed test                       # all tests, up to 100 seeds each",
+            "cargo seedbed test --lib pool --for 60s  # some tests, a minute each",
+            "cargo seedbed test --keep                # keep failures as regression traces",
+        ]))
         .after_help(
             "All other arguments are those of `cargo test`, such as `-p`, `--features`, `--lib` \
-             and `--release`. To exclude tests, end with `-- --skip NAME`.",
+             and `--release`. To exclude tests, end with `-- --skip NAME`.\n\n\
+             For a test in another language, use `cargo seedbed stress`. In seedbed's manual, see \
+             docs/flaky-tests.md.",
+        );
+    let stress = stress_command()
+        .help_template(with_examples(&[
+            "cargo seedbed stress -- ./pool.test                 # up to 100 seeds",
+            "cargo seedbed stress --for 5m -- python3 -m pytest  # seeds for five minutes",
+        ]))
+        .after_help(
+            "For the tests of a Rust workspace, use `cargo seedbed test`. In seedbed's manual, \
+             see docs/flaky-tests.md.",
         );
     Command::new("cargo seedbed")
         .bin_name("cargo seedbed")
         .about("Finds and repeats flaky tests by deterministic simulation")
+        .help_template(with_examples(&[
+            "cargo seedbed test                   # the tests of your crate",
+            "cargo seedbed stress -- ./pool.test  # any one command",
+        ]))
+        .after_help(
+            "Each test runs unchanged under a supervisor, on Linux. A seed decides the order of \
+             its threads and its random bytes, so a failure repeats.\n\n\
+             To inject crashes and partitions, use the crate seedbed-cluster or the command \
+             `seedbed`, which also checks designs and recorded histories. In seedbed's manual, \
+             see docs/flaky-tests.md.",
+        )
         .version(env!("CARGO_PKG_VERSION"))
         .no_binary_name(true)
         .subcommand_required(true)
         .arg_required_else_help(true)
-        .subcommands([test, stress_command()])
+        .subcommands([test, stress])
 }
 
 fn run() -> Result<u8, String> {

@@ -1,4 +1,5 @@
-//! `seedbed crash`: crashes one command at each of its system calls, and checks what is left.
+//! `seedbed crash`: crashes one command at each system call that changes or syncs a file, and
+//! checks what is left.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -45,10 +46,10 @@ pub struct CrashOptions {
     /// Tries only crashes
     #[arg(long, conflicts_with = "file_system")]
     no_power_loss: bool,
-    /// Fails no write and no sync. By default, each fails in a run of its own
+    /// Makes no write or sync fail. By default, each of them fails in a run of its own
     #[arg(long)]
     no_disk_errors: bool,
-    /// Fails writes and syncs even with `--no-power-loss`
+    /// Makes writes and syncs fail even with `--no-power-loss`
     #[arg(long, conflicts_with = "no_disk_errors")]
     disk_errors: bool,
     /// Also crashes the check in N states, by default 25, and then runs it again
@@ -60,7 +61,8 @@ pub struct CrashOptions {
     /// Runs only the check, with backtraces, in the saved state of a failure
     #[arg(long, value_name = "FOLDER")]
     recheck: Option<PathBuf>,
-    /// The most points to try. Of a command with more, a sample is tried, and a pass is incomplete
+    /// The maximum number of crash points to try. If the command has more, a sample is tried, and a
+    /// pass is incomplete
     #[arg(long, value_name = "N", default_value_t = POINTS_MAX)]
     points: usize,
     /// The seed of the order of threads, of random bytes, and of some power losses
@@ -79,10 +81,8 @@ pub struct CrashOptions {
     /// The number of checks at a time
     #[arg(long, short, value_name = "N", default_value_t = cores(), value_parser = threads)]
     jobs: usize,
-    /// Prints one JSON object
-    ///
-    /// Each of its `failures` has the mildest `fault` that causes it: crash, power-loss,
-    /// disk-error, recovery-crash or posix-power-loss.
+    /// Prints one JSON object. Each of its `failures` has the mildest `fault` that causes it:
+    /// crash, power-loss, disk-error, recovery-crash or posix-power-loss
     #[arg(long)]
     json: bool,
 }

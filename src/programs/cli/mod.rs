@@ -34,10 +34,13 @@ pub fn extension() -> Extension {
 
 fn augment(command: Command) -> Command {
     let test = TestOptions::augment_args(Command::new("test"))
-        .about("Simulates real servers, or a program that speaks Maelstrom's protocol")
+        .about("Runs real servers, or a program that speaks Maelstrom's protocol, under faults")
         .display_order(2);
     let crash = crash::CrashOptions::augment_args(Command::new("crash"))
-        .about("Crashes a command at each of its system calls, and checks what it has stored")
+        .about(
+            "Crashes a command at each system call that changes or syncs a file, and checks what \
+             it has stored",
+        )
         .display_order(2);
     command.subcommands([test, crash]).mut_subcommands(|built_in| match built_in.get_name() {
         "replay" => Debugging::augment_args(Permission::augment_args(built_in)),

@@ -18,11 +18,13 @@ const FILES: [(&str, &str); 3] = [
     ("server.py", include_str!("start/server.py")),
 ];
 
-/// Adds `--cluster` to the command `new`.
+/// Adds `--cluster` to the command `new`, and names that template in its summary.
 pub fn augment(command: Command) -> Command {
     let help = "Creates a cluster file for real servers with a client, instead of a crate";
     let flag = Arg::new(CLUSTER).long(CLUSTER).action(ArgAction::SetTrue).help(help);
-    command.arg(flag.conflicts_with_all(["library", "service"]))
+    let summary = "Creates an example with its test: a service, a cluster of real servers, a \
+                   protocol or a sans-IO library";
+    command.about(summary).arg(flag.conflicts_with_all(["library", "service"]))
 }
 
 /// Runs the command `new` if it has `--cluster`.

@@ -22,17 +22,8 @@ const DEFAULT_NODES: &str = "n1,n2,n3,n4,n5";
 
 #[derive(clap::Args)]
 pub struct TestOptions {
-    /// A cluster file, such as cluster.toml. Or the program of a node, and its arguments: write
-    /// `--` before it if it has options
-    ///
-    /// A Maelstrom node inherits only PATH, HOME, and the variables by which interpreters find
-    /// their libraries. For others, write `-- env NAME=VALUE ./node`. Each node has its own
-    /// DENO_DIR, which links to the modules that your Deno has downloaded. .NET's diagnostics are
-    /// off, since a killed node would leave their pipes in /tmp.
-    ///
-    /// A node works in a folder of its own, which is removed when the run ends. So an argument that
-    /// is the path of a file is made absolute, and a wrapper script must find its program by its
-    /// own path, as with `dirname "$0"`.
+    /// A cluster file, such as cluster.toml. Or the program of a Maelstrom node, and its arguments:
+    /// write `--` before the program if it has options
     #[arg(required_unless_present = "bin")]
     command: Vec<String>,
     /// The program of a node, as for Maelstrom. COMMAND then has only its arguments
@@ -60,11 +51,9 @@ pub struct TestOptions {
     /// Keeps a failure as a regression trace, which later tests replay before their seeds
     #[arg(long, conflicts_with = "real_time")]
     pub keep: bool,
-    /// The folder of the regression traces [default: reports/regressions, beside the cluster file
-    /// or else in the working directory]
-    ///
-    /// Each trace is replayed with the current programs, under its own schedule and under others.
-    /// The test exits with 1 if a bug is back. Of all shards, only the first replays the traces.
+    /// The folder of the regression traces. The test replays them, and exits with 1 if a bug is
+    /// back [default: reports/regressions, beside the cluster file or else in the working
+    /// directory]
     #[arg(long, value_name = "FOLDER", conflicts_with = "real_time")]
     pub regressions: Option<PathBuf>,
     /// Runs each seed this many times, and compares the runs [default: the first seed, every 20th,
@@ -100,10 +89,6 @@ pub struct TestOptions {
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Lists every step of that trace, with all messages and all of standard error
-    ///
-    /// Otherwise the listing of a program's long run has the last 100 steps, every fault, and the
-    /// calls that contradict each other. It also folds the entries of standard error that only say
-    /// that a message of their step was received or sent, or that the node is initialized.
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
     /// For a cluster: changes a parameter of its file, one of its top-level keys such as
@@ -122,25 +107,7 @@ pub struct TestOptions {
     /// The number of runs at a time
     #[arg(long, short, value_name = "N", default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
-    /// Prints one JSON object
-    ///
-    /// `evaluated` and `skipped` count the runs with and without a verdict, `uncovered` has the
-    /// writes that no power loss can undo, and `outside_writes` those outside the nodes' folders.
-    /// `skips` has the number of runs and the first seed for
-    /// each `kind` of skipped check: no-request-succeeds, one-id-only, no-write-succeeds,
-    /// no-read-succeeds, no-final-read-succeeds, final-read-fails, and not-applicable if the
-    /// history lacks what its judge needs. A vacuous test may also have the kind
-    /// type-never-succeeds or fault-never-happens.
-    ///
-    /// `program_digests` has the SHA-256 of each file of the programs, and `run_digest` a digest of
-    /// all runs. `statistics` has `calls`, by operation and outcome, and `tested_faults`, the
-    /// faults that have hit something. Its `points` are the crash points that faults have `hit`,
-    /// `missed` and `spared`. With `--keep-going`, `failures` has a report for each kind of
-    /// failure.
-    ///
-    /// `regressions` has the `file` and the `verdict` of each regression trace. That verdict is
-    /// null if the trace is not replayed, and `reason` says why. With `--keep`, `kept` has the new
-    /// `file`.
+    /// Prints one JSON object; docs/cli-test.md describes its fields
     #[arg(long)]
     pub json: bool,
 }

@@ -226,10 +226,6 @@ impl Names {
 #[cfg_attr(feature = "cli", derive(clap::Args))]
 pub struct Settings {
     /// The requests that clients make, and what must hold
-    ///
-    /// A pass reports the outcomes and latencies of the requests, and the messages between servers
-    /// for each request. For sets it adds the stable latency: the time from an element's
-    /// acknowledgement to the last read that lacks it.
     #[cfg_attr(feature = "cli", arg(short, long, value_enum, default_value = "lin-kv"))]
     pub workload: Workload,
     /// The number of nodes, which are then named n0, n1 and so on
@@ -274,10 +270,8 @@ pub struct Settings {
     #[cfg_attr(feature = "cli", arg(default_value = "false", default_missing_value = "true"))]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub long_faults: bool,
-    /// The nodes that a crash, a power loss or a pause hits together [default: any of these]
-    ///
-    /// A minority is the largest one, and a majority the smallest. The three faults choose their
-    /// nodes independently, and may overlap.
+    /// The nodes that a crash, a power loss or a pause hits together. `minority` is the largest
+    /// minority, and `majority` the smallest majority [default: any of these]
     #[cfg_attr(feature = "cli", arg(long = "fault-targets", alias = "nemesis-targets"))]
     #[cfg_attr(feature = "cli", arg(value_enum, value_name = "TARGETS", value_delimiter = ','))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -286,11 +280,7 @@ pub struct Settings {
     #[cfg_attr(feature = "cli", arg(skip))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spared_points: Vec<String>,
-    /// The kinds of partition [default: the first four]
-    ///
-    /// `isolate` cuts off one node, and `minority-third` less than a third of the nodes. `split`
-    /// makes two halves, and `ring` a ring of majorities. With `bridge`, two sides reach only one
-    /// shared node. With `one-way`, one node can't send, or can't receive.
+    /// The kinds of partition; docs/cli-test.md describes them [default: the first four]
     #[cfg_attr(
         feature = "cli",
         arg(long, value_enum, value_name = "KINDS", value_delimiter = ',')

@@ -3,6 +3,7 @@
 mod bad_input;
 mod commands;
 mod failures;
+mod help;
 mod project;
 mod verdicts;
 
@@ -38,6 +39,7 @@ fn main() -> ExitCode {
         commands::a_native_run_leaves_no_daemon,
         commands::a_pass_without_a_native_run_says_so,
         commands::native_runs_spoil_no_report_and_their_leftovers_are_named,
+        help::each_help_has_examples_and_short_options_in_groups,
         verdicts::a_plain_test_needs_one_seed_and_keeps_its_attributes,
         verdicts::a_test_has_its_folder_and_variables_and_changes_nothing,
         verdicts::native_runs_tell_a_difference_from_a_flaky_test,

@@ -89,9 +89,8 @@ pub struct Run {
     #[arg(long, value_parser = parse_seeds, default_value = "0..1000")]
     pub seeds: Range<u64>,
     /// Also simulates the scenarios for this long in all, as in `10m`, under the scheduler `mix`
-    /// and from the first of `--seeds` on.
-    ///
-    /// An unexpected failure is shrunk and saved, and fails the command.
+    /// and from the first of `--seeds` on. An unexpected failure is shrunk and saved, and fails the
+    /// command
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
     #[arg(conflicts_with = "shard")]
     pub budget: Option<Duration>,
@@ -102,10 +101,9 @@ pub struct Run {
     /// state spaces with stateright, and runs more seeds on madsim; takes much longer
     #[arg(long)]
     pub thorough: bool,
-    /// Runs shard I of N, counted from 0, and writes a file for `merge`. With N alone, I comes from
-    /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`.
-    ///
-    /// The shard is every N-th scenario. It exits with 0 whatever it found.
+    /// Runs shard I of N, counted from 0: every N-th scenario. Writes a file for `merge`, and exits
+    /// with 0 whatever it found. With N alone, I comes from `JOB_COMPLETION_INDEX` or
+    /// `SLURM_ARRAY_TASK_ID`
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
     pub shard: Option<Shard>,
 }

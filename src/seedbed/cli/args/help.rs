@@ -1,4 +1,5 @@
-//! The layout of `--help`: three examples first, and then the commands or options in groups.
+//! The layout of `--help`: examples first, then where to read on, and then the commands or options
+//! in groups.
 
 use clap::builder::Resettable;
 use clap::{Arg, Command};
@@ -11,50 +12,161 @@ type Group = (&'static str, &'static [&'static str]);
 /// The arguments of a command line, and what it does. `NAME` stands for a scenario.
 type Example = (&'static str, &'static str);
 
-/// The help of one of the main commands.
+/// The help of one command.
 struct Page {
     command: &'static str,
-    examples: [Example; 3],
+    examples: &'static [Example],
+    /// The related commands and pages of the manual. `-h` leaves this paragraph out.
+    see: &'static str,
     /// Options that no group has stay under the heading that they declare, or else under `Options`.
     groups: &'static [Group],
 }
 
 /// A command that no group has comes under [`OTHER_COMMANDS`].
-const COMMANDS: [Group; 5] = [
-    ("Find bugs in a protocol", &["list", "check", "simulate", "new"]),
+const COMMANDS: [Group; 7] = [
+    ("Start from a template", &["new"]),
+    ("Run your code unchanged", &["test", "stress", "crash"]),
+    ("Check a design", &["list", "check", "simulate"]),
+    ("Check a recorded history", &["judge", "workload"]),
     ("Examine a failure", &["replay", "shrink", "explore", "export"]),
-    ("Test real systems", &["test", "stress", "crash", "judge", "workload"]),
     ("Report on many scenarios", &["run", "merge", "bugs", "models", "cover", "reduce"]),
     (OTHER_COMMANDS, &[]),
 ];
 
 const OTHER_COMMANDS: &str = "Other commands";
 
+/// The examples of the installed command: one for each way to use it.
 const EXAMPLES: [Example; 3] = [
+    ("new bank --service", "a crate that tests an unchanged service"),
+    ("check NAME", "model-check a protocol"),
+    ("judge calls.jsonl --object kv", "is this history linearizable?"),
+];
+
+/// The examples of the command line of a user's crate, which can't run programs.
+const EXAMPLES_OF_A_CRATE: [Example; 3] = [
     ("list", "the protocols, and what each is"),
     ("check NAME", "model-check a small configuration"),
     ("simulate NAME", "run 100 seeds of a large one"),
 ];
 
+const SEE: &str = "Each command has a `--help` with examples. The manual is in seedbed's \
+                   repository, and docs/README.md lists its pages.";
+
 const CONFIGURATION: Group = ("What to test", &["property", "set"]);
 
-const PAGES: [Page; 10] = [
+const PAGES: [Page; 20] = [
+    Page {
+        command: "new",
+        examples: &[
+            ("new bank --service", "a service, which its test runs unchanged"),
+            ("new token", "a protocol, written as a state machine"),
+            ("new host --library", "a host for a sans-IO library"),
+        ],
+        see: "In seedbed's manual, docs/existing-code.md says which template fits your code.",
+        groups: &[],
+    },
+    Page {
+        command: "test",
+        examples: &[
+            ("test cluster.toml --save bug.json", "real servers and their clients"),
+            ("test -w echo -- ./node", "a node that speaks Maelstrom's protocol"),
+            ("test -w lin-kv --faults partition -- ./node", "with faults"),
+        ],
+        see: "The programs run unchanged under a supervisor, on Linux. `replay` repeats a saved \
+              failure. To test a Rust service from a `#[test]`, use the crate seedbed-cluster. In \
+              seedbed's manual, see docs/first-cluster.md for servers, docs/first-program.md for \
+              Maelstrom programs, and docs/cli-test.md for details of the options.",
+        groups: &[
+            ("What to test", &["set", "availability"]),
+            ("Seeds", &["seeds", "test-count", "for", "keep-going", "repeat"]),
+            (
+                "Faults",
+                &["faults", "fault-interval", "long-faults", "fault-targets", "partition-kinds"],
+            ),
+            ("The network", &["latency", "latency-dist"]),
+            (
+                "Requests of clients",
+                &["duration", "rate", "key-count", "max-txn-length", "max-writes-per-key"],
+            ),
+            (
+                "Only for Maelstrom programs",
+                &[
+                    "workload",
+                    "bin",
+                    "nodes",
+                    "node-count",
+                    "concurrency",
+                    "topology",
+                    "consistency-models",
+                    "real-time",
+                ],
+            ),
+            ("Failures", &["keep", "regressions", "no-shrink", "max-steps"]),
+            ("Output", &["save", "html", "full", "json"]),
+            ("Limits of one node", &["memory", "cpu-limit"]),
+            ("Threads and machines", &["jobs", "shard", "out"]),
+        ],
+    },
+    Page {
+        command: "stress",
+        examples: &[
+            ("stress -- ./pool.test", "up to 100 seeds"),
+            ("stress --for 5m -- python3 -m pytest", "seeds for five minutes"),
+            ("stress --keep -- ./pool.test", "keep a failure as a regression trace"),
+        ],
+        see: "The command runs unchanged under a supervisor, on Linux. For the tests of a Rust \
+              workspace, use `cargo seedbed test`. In seedbed's manual, see docs/flaky-tests.md.",
+        groups: &[],
+    },
+    Page {
+        command: "crash",
+        examples: &[
+            ("crash --check ./check -- ./work", "crashes, power losses and disk errors"),
+            ("crash --setup ./init --check ./check -- ./work", "from what `./init` has stored"),
+            ("crash --file-system journaled --check ./check -- ./work", "only as on ext4"),
+        ],
+        see: "The command runs unchanged under a supervisor, on Linux. For servers with clients, \
+              use `test`. To crash a closure in a `#[test]`, use `CrashTest` of the crate \
+              seedbed-cluster. In seedbed's manual, see docs/crashes.md.",
+        groups: &[
+            ("What to test", &["check", "setup", "folder"]),
+            (
+                "Faults",
+                &[
+                    "file-system",
+                    "no-power-loss",
+                    "no-disk-errors",
+                    "disk-errors",
+                    "crash-recovery",
+                    "seed",
+                ],
+            ),
+            ("Failures", &["fail-fast", "recheck"]),
+            ("Output", &["out", "json"]),
+            ("Limits", &["points", "memory", "cpu-limit", "jobs"]),
+        ],
+    },
     Page {
         command: "list",
-        examples: [
+        examples: &[
             ("list", "all protocols"),
             ("list NAME", "a scenario's properties and configurations"),
             ("list --verbose", "all scenarios"),
         ],
+        see: "`check` and `simulate` take the names that this command prints. In seedbed's manual, \
+              see docs/cli.md.",
         groups: &[],
     },
     Page {
         command: "check",
-        examples: [
+        examples: &[
             ("check NAME", "a proof, or a shortest counterexample"),
             ("check NAME --save bug.json", "save it for `replay` and `explore`"),
             ("check NAME --set calls=3 --for 1m", "a larger search, for a minute at most"),
         ],
+        see: "`simulate` tests a configuration that is too large for this search, and `replay` \
+              explains a saved counterexample. In seedbed's manual, see docs/model-checking.md, \
+              and docs/cli-options.md for details of the options.",
         groups: &[
             ("What to test", &["property", "set", "from"]),
             ("Output", &["save", "html", "quiet", "json"]),
@@ -64,11 +176,14 @@ const PAGES: [Page; 10] = [
     },
     Page {
         command: "simulate",
-        examples: [
+        examples: &[
             ("simulate NAME", "the seeds 0..100"),
             ("simulate NAME --seeds 0..1000", "more seeds"),
             ("simulate NAME --for 1m", "until a run fails; then shrink and save it"),
         ],
+        see: "`replay` lists the run of a seed, and `check` explores every interleaving of a small \
+              configuration. In seedbed's manual, see docs/simulation.md, and docs/cli-options.md \
+              for details of the options.",
         groups: &[
             ("Seeds", &["seed", "seeds", "for", "until-failure", "keep-going"]),
             CONFIGURATION,
@@ -78,47 +193,15 @@ const PAGES: [Page; 10] = [
         ],
     },
     Page {
-        command: "replay",
-        examples: [
-            ("replay NAME --seed 5", "the run of one seed"),
-            ("replay bug.json --full", "a saved trace, with every step and change"),
-            ("replay bug.json --html bug.html", "a page that steps through it"),
-        ],
-        groups: &[
-            ("The run of a seed", &["seed", "runner", "scheduler", "size", "set"]),
-            ("What to test", &["against", "property", "within"]),
-            ("Steps to list", &["full", "node", "call", "from", "to"]),
-            ("Output", &["html", "svg", "verbose", "json"]),
-        ],
-    },
-    Page {
-        command: "shrink",
-        examples: [
-            ("shrink bug.json", "write the smaller run to bug.min.json"),
-            ("shrink bug.json --html bug.html", "also write it as a page"),
-            ("shrink bug.json --max-transitions 0", "don't search for a shortest run"),
-        ],
-        groups: &[
-            ("Output", &["out", "html", "json"]),
-            ("Limits", &["seeds", "max-steps", "max-transitions", "jobs"]),
-        ],
-    },
-    Page {
-        command: "explore",
-        examples: [
-            ("explore NAME", "its shortest counterexample, if it has one"),
-            ("explore NAME --seed 5", "the run of one seed"),
-            ("explore bug.json", "a saved trace, at its last step"),
-        ],
-        groups: &[],
-    },
-    Page {
         command: "judge",
-        examples: [
+        examples: &[
             ("judge calls.jsonl --object register", "is it linearizable?"),
             ("judge calls.jsonl --object kv --model all", "which models hold?"),
             ("judge history.edn --object list-append", "which isolation levels hold?"),
         ],
+        see: "`workload` prints operations with which you can record a history of a database. In \
+              seedbed's manual, see docs/first-history.md, and docs/cli-judge.md for details of \
+              the options.",
         groups: &[
             ("What to test", &["object", "model", "waive", "negative-balances"]),
             ("Output", &["full", "html", "svg", "edn", "json"]),
@@ -131,30 +214,128 @@ const PAGES: [Page; 10] = [
         ],
     },
     Page {
-        command: "test",
-        examples: [
-            ("test cluster.toml --save bug.json", "real servers and their clients"),
-            ("test -w echo -- ./node", "a node that speaks Maelstrom's protocol"),
-            ("test -w lin-kv --faults partition -- ./node", "with faults"),
+        command: "workload",
+        examples: &[
+            ("workload list-append", "1,000 transactions"),
+            ("workload bank --count 200 --seed 7", "200 transfers and reads"),
         ],
+        see: "In seedbed's manual, docs/databases.md shows how to record the history for `judge`.",
         groups: &[],
     },
     Page {
-        command: "crash",
-        examples: [
-            ("crash --check ./check -- ./work", "crashes and power losses at each system call"),
-            ("crash --setup ./init --check ./check -- ./work", "from what `./init` has stored"),
-            ("crash --file-system journaled --check ./check -- ./work", "only as on ext4"),
+        command: "replay",
+        examples: &[
+            ("replay NAME --seed 5", "the run of one seed"),
+            ("replay bug.json --full", "a saved trace, with every step and change"),
+            ("replay bug.json --html bug.html", "a page that steps through it"),
         ],
+        see: "`shrink` makes a trace smaller, and `export` draws it. In seedbed's manual, see \
+              docs/failures.md, and docs/cli-options.md for details of the options.",
+        groups: &[
+            ("The run of a seed", &["seed", "runner", "scheduler", "size", "set"]),
+            ("What to test", &["against", "property", "within"]),
+            ("Steps to list", &["full", "node", "call", "from", "to"]),
+            ("Output", &["html", "svg", "verbose", "json"]),
+            ("Traces of `test`", &["confirm-command", "core"]),
+        ],
+    },
+    Page {
+        command: "shrink",
+        examples: &[
+            ("shrink bug.json", "write the smaller run to bug.min.json"),
+            ("shrink bug.json --html bug.html", "also write it as a page"),
+            ("shrink bug.json --max-transitions 0", "don't search for a shortest run"),
+        ],
+        see: "`replay` lists the smaller run. In seedbed's manual, see docs/regressions.md, and \
+              docs/cli-options.md for details of the limits.",
+        groups: &[
+            ("Output", &["out", "html", "json"]),
+            ("Limits", &["seeds", "max-steps", "max-transitions", "jobs"]),
+            ("Traces of `test`", &["confirm-command"]),
+        ],
+    },
+    Page {
+        command: "explore",
+        examples: &[
+            ("explore NAME", "its shortest counterexample, if it has one"),
+            ("explore NAME --seed 5", "the run of one seed"),
+            ("explore bug.json", "a saved trace, at its last step"),
+        ],
+        see: "In seedbed's manual, see docs/stateright.md.",
+        groups: &[
+            ("What to open", &["set", "max-transitions"]),
+            ("The run of a seed", &["seed", "no-shrink", "runner", "scheduler", "size"]),
+            ("The server", &["address"]),
+        ],
+    },
+    Page {
+        command: "export",
+        examples: &[
+            ("export bug.json --to text", "a diagram for the terminal"),
+            ("export bug.json --to svg --out bug.svg", "a diagram in a file"),
+        ],
+        see: "`replay` lists the steps of a trace. In seedbed's manual, see docs/cli.md.",
         groups: &[],
     },
     Page {
         command: "run",
-        examples: [
+        examples: &[
             ("run", "all scenarios, with reports in reports/"),
             ("run NAME --out matrix", "one row of the guarantee matrix"),
             ("run NAME --json", "its results for a program"),
         ],
+        see: "`check` and `simulate` each do one part of this, and print more details. In \
+              seedbed's manual, docs/cli.md lists the reports.",
+        groups: &[
+            ("What to test", &["seeds", "for", "cell-seeds", "thorough"]),
+            ("Output", &["out", "json"]),
+            ("Threads and machines", &["jobs", "shard"]),
+        ],
+    },
+    Page {
+        command: "merge",
+        examples: &[
+            ("simulate NAME --shard 0/2", "on one machine"),
+            ("simulate NAME --shard 1/2", "on another"),
+            ("merge shard-0-of-2.json shard-1-of-2.json", "the report of all seeds"),
+        ],
+        see: "In seedbed's manual, see docs/simulation.md.",
+        groups: &[
+            ("Output", &["save", "out", "no-time", "quiet", "verbose", "json"]),
+            ("Threads", &["jobs"]),
+        ],
+    },
+    Page {
+        command: "bugs",
+        examples: &[("bugs", "all known bugs; writes reports/bugs.md")],
+        see: "`run` also writes this report. In seedbed's manual, docs/cli.md lists the reports.",
+        groups: &[],
+    },
+    Page {
+        command: "models",
+        examples: &[("models", "all of these protocols; writes reports/models.md")],
+        see: "`judge` checks the same models on a recorded history. In seedbed's manual, see \
+              docs/consistency.md.",
+        groups: &[],
+    },
+    Page {
+        command: "cover",
+        examples: &[("cover NAME --seeds 100", "what 100 seeds visit")],
+        see: "`simulate` runs such seeds, and `check` explores the whole state space. In seedbed's \
+              manual, docs/cli.md lists the reports.",
+        groups: &[],
+    },
+    Page {
+        command: "reduce",
+        examples: &[("reduce NAME", "what each reduction saves for one scenario")],
+        see: "`check --reduce` selects a reduction. In seedbed's manual, see \
+              docs/large-searches.md.",
+        groups: &[],
+    },
+    Page {
+        command: "completions",
+        examples: &[("completions bash", "the script for bash")],
+        see: "In seedbed's manual, docs/cli.md shows how to load the script.",
         groups: &[],
     },
 ];
@@ -171,15 +352,19 @@ pub struct Names<'a> {
 /// for them, so it serves only for the help.
 pub fn arranged(command: Command, names: &Names<'_>) -> Command {
     let commands = grouped_commands(&command);
+    let runs_programs = command.find_subcommand("test").is_some();
+    let examples = if runs_programs { EXAMPLES } else { EXAMPLES_OF_A_CRATE };
     let command = command.mut_subcommands(|it| {
         match PAGES.iter().find(|page| page.command == it.get_name()) {
-            Some(page) => with_examples(with_groups(it, page.groups), &page.examples, "", names),
+            Some(page) => {
+                with_examples(with_groups(it, page.groups), page.examples, page.see, "", names)
+            }
             None => it,
         }
         .hide(true)
     });
     let usage = format!("{} [OPTIONS] [COMMAND]", names.program);
-    with_examples(command.override_usage(usage), &EXAMPLES, &commands, names)
+    with_examples(command.override_usage(usage), &examples, SEE, &commands, names)
 }
 
 fn heading(text: &str) -> String {
@@ -195,8 +380,12 @@ fn grouped_commands(command: &Command) -> String {
     for (title, names) in COMMANDS {
         let named = names.iter().filter_map(|name| command.find_subcommand(name));
         let others = all().filter(|it| title == OTHER_COMMANDS && !is_grouped(it.get_name()));
+        let members: Vec<&Command> = named.chain(others).collect();
+        if members.is_empty() {
+            continue;
+        }
         text += &format!("{}\n", heading(title));
-        for member in named.chain(others) {
+        for member in members {
             let label = format!("  \x1b[1m{}\x1b[0m", member.get_name());
             let about = member.get_about().map(ToString::to_string).unwrap_or_default();
             text += &(layout::labelled(&label, &about, column, layout::width()) + "\n");
@@ -227,16 +416,21 @@ fn with_groups(mut command: Command, groups: &[Group]) -> Command {
     command
 }
 
-/// Begins the help with the summary and the examples. `commands` follows the usage.
+/// Begins the help with the summary and the examples. `see` ends the description of `--help`, and
+/// `commands` follows the usage.
 fn with_examples(
     command: Command,
     examples: &[Example],
+    see: &str,
     commands: &str,
     Names { program, scenario }: &Names<'_>,
 ) -> Command {
     let summary = command.get_about().map(ToString::to_string).unwrap_or_default();
     let long = command.get_long_about().map(ToString::to_string).unwrap_or_default();
-    let details = long.split_once("\n\n").map(|(_, details)| details.to_owned());
+    let details = match long.split_once("\n\n") {
+        Some((_, details)) => format!("{details}\n\n{see}"),
+        None => see.to_owned(),
+    };
     let line =
         |(args, what): &Example| (format!("{program} {}", args.replace("NAME", scenario)), *what);
     let examples = Vec::from_iter(examples.iter().map(line));
@@ -250,6 +444,5 @@ fn with_examples(
         "{start}\n{{about-section}}\n{{usage-heading}} {{usage}}\n\n\
          {commands}{{all-args}}{{after-help}}"
     );
-    let command = command.about(Resettable::Reset).long_about(Resettable::Reset);
-    details.into_iter().fold(command, Command::long_about).help_template(template)
+    command.about(Resettable::Reset).long_about(details).help_template(template)
 }

@@ -34,15 +34,8 @@ pub struct Judge {
     #[arg(long)]
     pub format: Option<String>,
     /// Maps roles to field names in a file with one record for each call, as in
-    /// `call=Start,f=Input.Op:get/put/append`. The roles are process, call, return, duration, f,
-    /// key, value, from, to, result, ok, exists, unknown, missing and refused
-    ///
-    /// A dot selects a field of a nested object, and the names after the colon are those of the
-    /// operation codes 0, 1 and 2. Field names are case-insensitive. With `unknown=NAME`, that
-    /// field marks unknown outcomes, and errors in other fields don't; a status such as 503 still
-    /// does. The roles ok, unknown, missing and refused take the values that have that meaning, as
-    /// in `missing=status:404/410`. The roles call, return and duration take a unit, as in
-    /// `duration=latency:ms`.
+    /// `call=Start,f=Input.Op`. The roles are process, call, return, duration, f, key, value, from,
+    /// to, result, ok, exists, unknown, missing and refused
     #[arg(long, value_name = "ROLE=NAME,..")]
     pub fields: Option<judge::history::records::Fields>,
     /// Gives operations the names that the object has for them, as in `lookup=read,store=write`
@@ -55,21 +48,13 @@ pub struct Judge {
     /// each key is judged by itself. By default it is detected
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     pub keys: Option<bool>,
-    /// The initial state, in EDN or JSON: a value, a list or a map, depending on the object
-    ///
-    /// For a register: a value, or `unknown`, with which a model holds if it holds for some initial
-    /// value; if the history has keys, a map gives the value of each key. For kv: a map, or the
-    /// value that means absent. For revision-kv and memcached: a map. For a queue, stack, set or
-    /// channel: a list. For a counter: a number. For a bank: a map from accounts to balances. For a
-    /// lock: its holder, or `held` if it has no owner. For a semaphore: the number of permits that
-    /// are taken. For rw-register: a value or a map. A bare word is a string, but a string in a
-    /// list or a map needs quotes.
+    /// The initial state, in EDN or JSON: a value for a register, a map for kv or a bank, a list
+    /// for a queue, stack or set, a number for a counter, or the holder of a lock.
+    /// docs/cli-judge.md has the forms for all objects
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub initial: Option<String>,
-    /// The meaning of a completed read of nil: the initial value, or an unknown one
-    ///
-    /// The default is `unknown` for a register in Jepsen's EDN, as in Knossos, and otherwise
-    /// `initial`.
+    /// The meaning of a completed read of nil: the initial value, or an unknown one [default:
+    /// `unknown` for a register in Jepsen's EDN, as in Knossos; otherwise `initial`]
     #[arg(long, value_name = "unknown|initial", value_parser = nil_reads)]
     pub nil_reads: Option<NilReads>,
     /// Lets the accounts of a bank be overdrawn; by default a negative balance is a violation
@@ -77,37 +62,19 @@ pub struct Judge {
     pub negative_balances: bool,
     /// For transactions: accepts these anomalies, such as `G2-item` or `lost-update`. They are
     /// still counted, and all others are still violations
-    ///
-    /// A waiver covers exactly its name. `write-skew` is a cycle of two transactions, so longer
-    /// cycles of `G2-item` remain, and `G2-item` covers neither `G2-item-process` nor
-    /// `G2-item-realtime`. A cycle that shares edges with a waived one is reported too. Waiving
-    /// `G2-item` turns `serializable` into `snapshot-isolation`. If a waiver leaves no such level,
-    /// cycles are enumerated, and the verdict of a long history may be `unknown`.
     #[arg(long, value_name = "ANOMALY", value_delimiter = ',')]
     pub waive: Vec<String>,
     /// For transactions: assumes that the order of each key's versions respects session order
-    ///
-    /// A transaction then never accesses an older version of a key than one that was accessed
-    /// earlier in its session. A history that contradicts this violates every level by
-    /// `cyclic-versions`.
     #[arg(long)]
     pub sequential_keys: bool,
     /// For transactions: assumes that the order of each key's versions respects real-time order
-    ///
-    /// A transaction then never accesses an older version of a key than one that it accessed
-    /// earlier, or that a transaction accessed which had ended before it began. A history that
-    /// contradicts this violates every level by `cyclic-versions`.
     #[arg(long)]
     pub linearizable_keys: bool,
     /// Draws the operations that violate a model into this SVG file; with several models, the
     /// weakest violated one
     #[arg(long)]
     pub svg: Option<PathBuf>,
-    /// Writes the whole history as an HTML page into this file
-    ///
-    /// The page is a timeline that opens at the violation that `--svg` draws, and marks each
-    /// linearization point. If each key is a separate object, it shows the violated key, or else
-    /// the first key.
+    /// Writes the whole history into this file, as an HTML page with a timeline
     #[arg(long)]
     pub html: Option<PathBuf>,
     /// Writes the history in Jepsen's EDN, for other checkers, into this file
@@ -118,9 +85,6 @@ pub struct Judge {
     pub budget: Option<u64>,
     /// The memory limit, such as 500M or 4G; by default two thirds of the free memory. The verdict
     /// of a model that needs more is `unknown`
-    ///
-    /// The process keeps to the limit with a tolerance of 10 %, and also stays within `ulimit -v`.
-    /// If a search can't be stopped in time, the command stops and prints what it knows.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub memory: Option<u64>,
     /// Stops after this many seconds, and prints the verdicts that are known by then; 0 for no
@@ -131,12 +95,7 @@ pub struct Judge {
     /// are violated; and long values in full
     #[arg(long)]
     pub full: bool,
-    /// Prints one JSON object
-    ///
-    /// `models` has each verdict with its `core`, `coverage` what each model that holds was
-    /// evaluated on, and `notes` the warnings and hints. `order`, if present, is a witness: the
-    /// calls in the order in which they took effect, as indices and as line numbers. For
-    /// transactions, each of the `anomalies` has a `name`, `known_as`, `transactions` and `cycle`.
+    /// Prints one JSON object; docs/cli-judge.md describes its fields
     #[arg(long)]
     pub json: bool,
 }

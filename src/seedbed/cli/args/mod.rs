@@ -143,7 +143,14 @@ pub enum Command {
     Export(Export),
     /// Checks a recorded history for linearizability, weaker consistency models or isolation levels
     Judge(Judge),
-    /// Prints random operations as JSON lines, to run on a database whose history `judge` checks
+    /// Prints random operations as JSON lines, to run on a database whose history `judge` checks.
+    ///
+    /// The object `list-append` has transactions such as `[["append",3,1],["r",5,null]]`, and
+    /// `rw-register` such as `[["w",3,1],["r",5,null]]`. In the completion, record the result of
+    /// each read in place of `null`.
+    ///
+    /// `set` has `add`, and at most about 100 times `read`, whose result is a list of all elements.
+    /// `bank` has `transfer`, and `read`, whose result is a map from accounts to balances.
     Workload(Workload),
     /// Model-checks and simulates every scenario, also under each kind of fault alone, and writes
     /// reports
@@ -163,13 +170,13 @@ pub enum Command {
     Merge(Merge),
     /// Lists the known bugs of real systems that scenarios reproduce, and how each is found
     Bugs(Bugs),
-    /// Checks each memory protocol against every consistency model, and counts its messages
+    /// Checks each shared-memory protocol against every consistency model, and counts its messages
     Models(BatchArgs),
     /// Measures how much of each state space the seeds visit, and how many seeds find each bug
     Cover(Cover),
     /// Measures what the state-space reductions save, and compares their results with a full search
     Reduce(BatchArgs),
-    /// Creates a crate for a protocol of your own, with an example protocol and its test
+    /// Creates a crate with an example and its test: a service, a protocol or a sans-IO library
     New(New),
     /// Prints a shell script that completes commands, scenarios, settings, objects and models
     Completions {
@@ -185,10 +192,11 @@ pub enum Command {
 pub struct New {
     /// The folder to create; the crate takes its name
     pub folder: PathBuf,
-    /// Creates a host for an existing sans-IO library, instead of a protocol of your own
+    /// Creates a crate that hosts an existing sans-IO library, instead of one with a protocol
     #[arg(long)]
     pub library: bool,
-    /// Creates an axum service with a bug, and a test that runs it unchanged under faults
+    /// Creates a crate with an axum service that has a bug, and a test that runs the service
+    /// unchanged under faults
     #[arg(long, conflicts_with = "library")]
     pub service: bool,
 }

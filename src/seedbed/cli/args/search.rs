@@ -18,22 +18,7 @@ pub struct Check {
     #[arg(long, value_enum, default_value_t)]
     pub engine: Search,
     /// Searches only by novelty, for a minute by default, and without the scenario's guide. This
-    /// finds deep bugs in worlds that are too large to exhaust, and proves nothing.
-    ///
-    /// Without `--novelty`, this search gets the rest of `--for` when the breadth-first search runs
-    /// out of memory. Without `--for`, it then gets as long as the first search took, and at least
-    /// two seconds. There is none with `--max-depth` or a checkpoint.
-    ///
-    /// Each thread searches with a seed of its own, so another number of threads may find another
-    /// run. With `--novelty --max-transitions N`, the default is one thread. The report of a find
-    /// names the seed and the transitions, and `--novelty --seed S --max-transitions N` repeats it
-    /// if memory suffices.
-    ///
-    /// At three quarters of `--max-bytes`, all threads start again with new seeds. Beside a
-    /// breadth-first search, they end instead.
-    ///
-    /// The search compares values by their `Debug` text. A `Debug` that hides fields makes it less
-    /// effective, and changes no verdict.
+    /// finds deep bugs in state spaces that are too large to exhaust, and proves nothing
     #[arg(long)]
     #[arg(conflicts_with_all = ["engine", "max_depth", "fingerprints", "reduce", "ScaleArgs"])]
     pub novelty: bool,
@@ -57,18 +42,12 @@ pub struct Check {
     /// Stops at this depth of the search
     #[arg(long)]
     pub max_depth: Option<usize>,
-    /// Stops when the process has used this many bytes of memory, or a size such as 250M.
-    ///
-    /// The default is two thirds of the memory that is free on the machine or in its container.
-    /// When memory runs short, the search first compresses its states as with `--collapse`, unless
-    /// it spills them, keeps fingerprints, or uses sleep sets (`--reduce order`, `both` or `all`).
+    /// Stops when the process has used this many bytes of memory, or a size such as 250M [default:
+    /// two thirds of the memory that is free on the machine or in its container]
     #[arg(long, value_parser = bytes)]
     pub max_bytes: Option<u64>,
-    /// Stops after this long, as in `60s`. After a fifth of it, a search by novelty starts on the
-    /// idle cores. Several scenarios share the time.
-    ///
-    /// The breadth-first search goes on beside it, and the first verdict ends both searches. If no
-    /// core is idle, the search by novelty has one thread.
+    /// Stops after this long, as in `60s`. After a fifth of that time, a search by novelty starts
+    /// on the idle cores. Several scenarios share the time
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
     pub budget: Option<Duration>,
     /// Stores a 64-bit fingerprint of each state (hash compaction; compact engine only). The report
@@ -79,15 +58,8 @@ pub struct Check {
     /// [default: dead, or none for a scenario that reproduces a published count]
     #[arg(long, value_enum)]
     pub reduce: Option<Reduce>,
-    /// Starts the search at the last state of this trace, with the settings of the trace.
-    ///
-    /// A trace of another variant or of an earlier version is adapted: the steps that the scenario
-    /// can't take are replaced or left out. If fewer than a third of its calls, deliveries and
-    /// timers remain, a pass is vacuous.
-    ///
-    /// A trace of another protocol is refused. So is a trace with an unknown protocol name, unless
-    /// the scenario has the violated property, most of the trace's operation names, and most of its
-    /// message and timer names.
+    /// Starts the search at the last state of this trace, with the settings of the trace. The trace
+    /// may be of another variant of the same protocol
     #[arg(long, value_name = "TRACE")]
     pub from: Option<PathBuf>,
     /// Saves the counterexample as a trace file
@@ -97,10 +69,8 @@ pub struct Check {
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Checks only the property with this name, that calls return, and that steps are well-formed.
-    ///
-    /// A broken variant otherwise checks only the property that it is expected to violate; this
-    /// option selects any property of its protocol. A saved trace is replayed and shrunk with that
-    /// property alone.
+    /// Without this option, a broken variant checks only the property that it is expected to
+    /// violate
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,
     /// Changes a setting, as in `--set clients=3`; `--help` lists all
@@ -120,63 +90,33 @@ pub struct Check {
 #[command(next_help_heading = "Large state spaces")]
 pub struct ScaleArgs {
     /// Partitions the states among N processes; without `--hosts`, starts them on this machine.
-    ///
-    /// This divides the memory, but saves little or no time. `--threads` and `--max-bytes` apply to
-    /// each process, and the report shows the memory of process 0.
-    ///
-    /// If a process is lost, the others end within 10 seconds with exit status 3, and report its
-    /// number and the last complete level. Ctrl-C or a limit in one process ends all of them as
-    /// incomplete.
+    /// This divides the memory, but saves little or no time
     #[arg(long, value_name = "N", default_value = "1", value_parser = threads)]
     pub processes: usize,
     /// The index of this process, counted from 0; process 0 prints the report
     #[arg(long, value_name = "I", requires = "hosts")]
     pub process: Option<usize>,
-    /// A file with a line `HOST:PORT` for each process. The connections are not authenticated.
-    ///
-    /// They are not encrypted either, so use a network that you trust. Start the same program on
-    /// each machine within a minute, with its own `--process`. Processes with different scenarios,
-    /// versions or settings refuse each other.
+    /// A file with a line `HOST:PORT` for each process. The connections are neither authenticated
+    /// nor encrypted, so use a network that you trust
     #[arg(long, value_name = "FILE", requires = "process")]
     pub hosts: Option<PathBuf>,
     /// Assigns each state to a process by the calls and these nodes only, as in n0,n1. This is
-    /// faster, but balances the states less evenly.
-    ///
-    /// Far more successors then stay in their process. Name nodes that have many local states. The
-    /// results are the same.
+    /// faster, but balances the states less evenly
     #[arg(long, value_name = "NODES", value_delimiter = ',', value_parser = node)]
     pub place_by: Vec<usize>,
     /// Writes a checkpoint after each level of the search into this folder, which all processes
-    /// must share.
-    ///
-    /// No search changes the files of another one, so several searches may use one folder at the
-    /// same time, and any of them may be killed.
+    /// must share
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
     pub checkpoint: Option<PathBuf>,
-    /// Resumes from the checkpoint in this folder, and keeps updating it.
-    ///
-    /// It continues the latest search that has finished a level, and may use other limits and
-    /// another number of processes. It runs the handlers and properties again to verify the
-    /// checkpoint, so it saves little if those dominate the time.
-    ///
-    /// If the executable or the behaviour of the scenario has changed, the checkpoint is stale: the
-    /// search starts again in the same folder, and the report says why. A checkpoint that is
-    /// damaged, belongs to another scenario, or was made with other `--set`, `--from` or `--reduce`
-    /// options is refused with exit status 2.
+    /// Resumes from the checkpoint in this folder, and keeps updating it. If the executable or the
+    /// scenario has changed, the search starts again
     #[arg(long, value_name = "DIR")]
     pub resume: Option<PathBuf>,
-    /// Spills states to disk in this folder before memory runs out.
-    ///
-    /// A 64th of one level has to fit into memory, and each level reads 12 bytes for each earlier
-    /// state, so deep and narrow state spaces are slow. The files vanish with the process. A full
-    /// disk ends the command with exit status 2.
+    /// Spills states to disk in this folder before memory runs out. This is slow for deep and
+    /// narrow state spaces
     #[arg(long, value_name = "DIR")]
     pub spill: Option<PathBuf>,
-    /// Compresses each state to as few bits as it needs, which saves memory and costs time.
-    ///
-    /// The table of compressed states has one lock, so it gains less from many threads. With up to
-    /// three threads, the plain table holds at most 210 million states; beyond that, use this
-    /// option or `--threads 4`.
+    /// Compresses each state to as few bits as it needs, which saves memory and costs time
     #[arg(long, conflicts_with = "spill")]
     pub collapse: bool,
     /// Marks a process that process 0 has started; process 0 reports its errors

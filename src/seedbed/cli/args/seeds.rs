@@ -19,12 +19,8 @@ use super::values::{cores, page, threads};
 pub struct Simulate {
     #[command(flatten)]
     pub job: Seeds,
-    /// Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks and saves
-    /// that run. Several scenarios share the time.
-    ///
-    /// The run is saved in `target/seedbed/`, or at `--save FILE`. Shrinking does not count towards
-    /// the time. The report names the range of seeds, which has no gaps, and
-    /// `--seeds A..B --scheduler mix --size varied` repeats it exactly.
+    /// Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks that run,
+    /// and saves it in `target/seedbed/` or at `--save FILE`. Several scenarios share the time
     #[arg(id = "budget", long = "for", value_name = "DURATION", value_parser = parse_duration)]
     pub budget: Option<Duration>,
     /// With `--for`, goes on after a seed has failed, until 1,000 have failed or are undecided
@@ -40,10 +36,7 @@ pub struct Simulate {
     #[arg(long)]
     pub until_failure: bool,
     /// Saves the trace of the first seed that fails; without a file name, shrinks it and adds it to
-    /// the regression corpus.
-    ///
-    /// If no seed fails, `--save FILE` and `--html FILE` write the first run that is undecided or
-    /// skips a property.
+    /// the regression corpus
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
     /// Writes the first failing run to this file, as a page that steps through it
@@ -52,17 +45,9 @@ pub struct Simulate {
     /// Checks only the property with this name, that calls return, and that steps are well-formed
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,
-    /// Runs shard I of N, counted from 0, and writes a file for `merge`. With N alone, I comes from
-    /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`.
-    ///
-    /// The shard is a range of the seeds. It writes `shard-I-of-N.json` (format version 1), and
-    /// exits with 0 whatever it found. With `--for` or `--size`, give each machine another first
-    /// seed instead.
-    ///
-    /// In a Slurm array that is a range of N tasks, such as `0-99`, `1-100` or `0-990:10`, I is the
-    /// task's position in the range. In any other array, such as `3,17`, I is the task's own
-    /// number, and all numbers must be below N. So to repeat a shard that `merge` reports as
-    /// missing, pass its number to `--array`.
+    /// Runs part I of N of the seeds, counted from 0, writes a file for `merge`, and exits with 0
+    /// whatever it found. With N alone, I comes from `JOB_COMPLETION_INDEX` or
+    /// `SLURM_ARRAY_TASK_ID`
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
     #[arg(conflicts_with_all = ["until_failure", "save", "html", "property"])]
     #[arg(conflicts_with_all = ["budget", "size"])]
@@ -97,12 +82,7 @@ pub struct Sampling {
     /// What orders the events of a run [default: latency; with `simulate --for`, mix]
     #[arg(long, value_enum)]
     pub scheduler: Option<Scheduler>,
-    /// The configurations that the seeds run [default: large; with `simulate --for`, varied].
-    ///
-    /// With `varied`, three of seven seeds run the small configuration, two the large one, and two
-    /// a medium one. That has the nodes and clients of the large one, with calls and fault budgets
-    /// near the geometric mean of the two. `--set` changes all three. If a smaller one does not
-    /// accept a setting, or expects another result, the next larger one takes its seeds.
+    /// The configurations that the seeds run [default: large; with `simulate --for`, varied]
     #[arg(long, value_enum)]
     pub size: Option<WorldSize>,
 }

@@ -25,23 +25,16 @@ pub struct Replay {
     /// The engine that runs the seed
     #[arg(long, value_enum, default_value_t, requires = "seed")]
     pub runner: Runner,
-    /// Replays the trace against another variant of the protocol.
-    ///
-    /// A step that the other variant can't take is replaced by the most similar one, or left out. A
-    /// trace of another protocol is refused, as with `check --from`.
+    /// Replays the trace against another variant of the protocol. A step that this variant can't
+    /// take is replaced by the most similar one, or left out
     #[arg(long, value_name = "SCENARIO")]
     pub against: Option<String>,
-    /// Tests whether the trace is feasible within these time bounds, such as `drift=1`.
-    ///
-    /// It prints delays that produce the trace, or the bounds that rule it out. The bounds are
-    /// `delay`, `drift`, `pause`, `patience`, `shortest_partition` and `bandwidth`.
+    /// Tests whether the trace is feasible within these time bounds, such as `drift=1`. The bounds
+    /// are `delay`, `drift`, `pause`, `patience`, `shortest_partition` and `bandwidth`
     #[arg(long, value_name = "KEY=VALUE", conflicts_with_all = ["seed", "against"])]
     pub within: Vec<String>,
-    /// Lists every step, with all its state changes.
-    ///
-    /// Otherwise the listing of a long run leaves out the steps that the violation does not need.
-    /// If more than 100 remain, it is an excerpt: every fault, the steps that produced what the
-    /// property read, and their nearest causes.
+    /// Lists every step, with all its state changes. Otherwise the listing of a long run leaves out
+    /// the steps that the violation does not need
     #[arg(long)]
     pub full: bool,
     /// Lists the steps of this node, and the steps that send messages to it; a node is a name or
@@ -126,18 +119,11 @@ pub struct Shrink {
     /// The maximum number of seeds to try for each broken variant
     #[arg(long, default_value = "20000")]
     pub seeds: u64,
-    /// The maximum number of steps to replay, summed over all candidate traces.
-    ///
-    /// It also limits how many handlers the shrinker executes: by default to 70,000, or to 35 for
-    /// each step of a run with more than 2,000. A larger limit raises these numbers in proportion.
-    /// No limit depends on time.
+    /// The maximum number of steps to replay, summed over all candidate traces
     #[arg(long, default_value_t = ShrinkOptions::default().steps_max)]
     pub max_steps: u64,
     /// The maximum number of transitions that the model checker takes to find a shortest
-    /// counterexample; 0 skips that search.
-    ///
-    /// It also limits how many handlers that search executes: by default to 20,000, and those that
-    /// `--max-steps` has left.
+    /// counterexample; 0 skips that search
     #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
     #[arg(default_value_t = ShrinkOptions::default().states_max)]
     pub max_states: usize,

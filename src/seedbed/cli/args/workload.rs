@@ -9,13 +9,6 @@ use crate::judge::workload::Kind;
 #[derive(Debug, clap::Args)]
 pub struct Workload {
     /// The object to test, as in `judge --object`
-    ///
-    /// `list-append` has transactions such as `[["append",3,1],["r",5,null]]`, and `rw-register`
-    /// such as `[["w",3,1],["r",5,null]]`. In the completion, record the result of each read in
-    /// place of `null`.
-    ///
-    /// `set` has `add`, and at most about 100 times `read`, whose result is a list of all elements.
-    /// `bank` has `transfer`, and `read`, whose result is a map from accounts to balances.
     #[arg(value_name = "OBJECT", value_parser = kinds())]
     pub kind: Kind,
     /// The number of operations
