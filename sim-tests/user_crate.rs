@@ -240,7 +240,8 @@ fn the_readme_describes_the_first_test_correctly() {
                      self.0 = false;
 +                    ctx.save(true);
 ";
-    let documented = fenced(&readme, "text")[0];
+    let [of_service, documented] = fenced(&readme, "text")[..] else { panic!("it has two") };
+    assert_documented(of_service, include_str!("../docs/first-service.md"));
     let code = program.lines().map(str::trim);
     let lines = code.filter(|line| !line.is_empty() && !line.starts_with("//")).count();
     assert_eq!(lines, 31, "the README states the number of lines");

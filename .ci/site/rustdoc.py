@@ -15,6 +15,7 @@ These crates have a stable interface. The others in the rustdoc's sidebar have n
 | crate | contents |
 |---|---|
 | [`seedbed`](seedbed/index.html) | protocols, scenarios, the model checker and the simulator |
+| [`seedbed_cluster`](seedbed_cluster/index.html) | tests of unchanged services, and crash tests |
 | [`seedbed_judge`](seedbed_judge/index.html) | the history checkers |
 | [`models`](models/index.html) | the included protocols, and the in-process primitives |
 """
