@@ -132,7 +132,7 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::Unsupported,
             "The call fails with `ENOSYS`. A program that exits or falls silent soon after makes \
              the test *incomplete*, and so does one that \
-             [keeps retrying](programs.md#refused-calls)."),
+             [keeps retrying](machine.md#refused-calls)."),
         (Note::Optional,
             "The call fails with `ENOSYS`. glibc tries it, and does without it."),
         (Note::NoNetwork,

@@ -10,7 +10,7 @@ use super::table::TABLE;
 const INTRODUCTION: &str = "\
 # System calls
 
-This page says what the [supervisor](programs.md#determinism-and-its-limits) does with each system
+This page says what the [supervisor](machine.md) does with each system
 call of Linux on x86-64, and with those of them that arm64 has. It is generated from
 [the table](../src/supervisor/linux/kernel/syscalls/table.rs) that also gives the seccomp filter.
 A call of the 32-bit interface kills its process, and one of the x32 interface goes to Linux unseen.
