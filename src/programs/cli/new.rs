@@ -39,15 +39,16 @@ fn create(folder: &Path) -> Result<u8, String> {
     for (name, text) in FILES {
         write(&folder.join(name), text)?;
     }
-    let seedbed = output::own_name();
     let file = output::quoted_path(&folder.join(FILES[0].0));
+    // Without `--seeds`, a slow machine would have time for too few of them.
+    let test = format!("{} test {file} --seeds 0..10", output::own_name());
     output::print_lines(&[
         format!(
             "{} has a cluster file, a client, and a server to replace by yours.",
             folder.display()
         ),
-        format!("  {seedbed} test {file}                  # a loss of power loses a write"),
-        format!("  {seedbed} test {file} --set fsync=yes  # it no longer does"),
+        format!("  {test}                  # a power loss undoes a write"),
+        format!("  {test} --set fsync=yes  # it no longer does"),
     ]);
     Ok(0)
 }
