@@ -299,7 +299,7 @@ const PAGES: [Page; 20] = [
             ("simulate NAME --shard 1/2", "on another"),
             ("merge shard-0-of-2.json shard-1-of-2.json", "the report of all seeds"),
         ],
-        see: "In seedbed's manual, see docs/simulation.md.",
+        see: "In seedbed's manual, see docs/shards.md.",
         groups: &[
             ("Output", &["save", "out", "no-time", "quiet", "verbose", "json"]),
             ("Threads", &["jobs"]),
