@@ -7,6 +7,7 @@ mod faults;
 mod from_cargo;
 mod histories;
 mod logs;
+mod manual;
 mod oracles;
 mod replicated;
 mod retries;
