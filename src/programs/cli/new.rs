@@ -18,11 +18,13 @@ const FILES: [(&str, &str); 3] = [
     ("server.py", include_str!("start/server.py")),
 ];
 
-/// Adds `--cluster` to the command `new`.
+/// Adds `--cluster` to the command `new`, and names that template in its summary.
 pub fn augment(command: Command) -> Command {
     let help = "Creates a cluster file for real servers with a client, instead of a crate";
     let flag = Arg::new(CLUSTER).long(CLUSTER).action(ArgAction::SetTrue).help(help);
-    command.arg(flag.conflicts_with_all(["library", "service"]))
+    let summary = "Creates an example with its test: a service, a cluster of real servers, a \
+                   protocol or a sans-IO library";
+    command.about(summary).arg(flag.conflicts_with_all(["library", "service"]))
 }
 
 /// Runs the command `new` if it has `--cluster`.
@@ -37,15 +39,16 @@ fn create(folder: &Path) -> Result<u8, String> {
     for (name, text) in FILES {
         write(&folder.join(name), text)?;
     }
-    let seedbed = output::own_name();
     let file = output::quoted_path(&folder.join(FILES[0].0));
+    // Without `--seeds`, a slow machine would have time for too few of them.
+    let test = format!("{} test {file} --seeds 0..10", output::own_name());
     output::print_lines(&[
         format!(
             "{} has a cluster file, a client, and a server to replace by yours.",
             folder.display()
         ),
-        format!("  {seedbed} test {file}                  # a loss of power loses a write"),
-        format!("  {seedbed} test {file} --set fsync=yes  # it no longer does"),
+        format!("  {test}                  # a power loss undoes a write"),
+        format!("  {test} --set fsync=yes  # it no longer does"),
     ]);
     Ok(0)
 }
