@@ -147,8 +147,17 @@ fn few_modules_are_generic_over_protocols() {
 }
 
 /// The programs that a test may need. `.ci/run` installs them, and runs these tests.
-const PROGRAMS: [&str; 8] =
-    ["chromium", "cpython", "etcd", "gdb", "memcached", "postgresql", "strace", "zookeeper"];
+const PROGRAMS: [&str; 9] = [
+    "chromium",
+    "cpython",
+    "etcd",
+    "gdb",
+    "memcached",
+    "postgresql",
+    "redis",
+    "strace",
+    "zookeeper",
+];
 
 /// The other reasons to ignore a test, each with the word in its name by which commands select it.
 const PREFIXES: [(&str, &str); 3] = [

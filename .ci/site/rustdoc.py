@@ -20,7 +20,7 @@ These crates have a stable interface. The others in the rustdoc's sidebar have n
 | [`models`](models/index.html) | the included protocols, and the in-process primitives |
 """
 
-ITEM = re.compile(r"`((?:seedbed|models)(?:::\w+)*)`")
+ITEM = re.compile(r"`((?:seedbed|seedbed_cluster|models)(?:::\w+)*)`")
 KINDS = ("struct", "enum", "trait", "type", "fn", "macro")
 # rustdoc does not copy a whole crate that another one re-exports.
 REEXPORTED_CRATES = {"seedbed::judge": "seedbed_judge"}

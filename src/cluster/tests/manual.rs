@@ -118,13 +118,13 @@ mod visits {
         }
 
         #[test]
-        #[ignore = "needs redis-server"]
+        #[ignore = "needs redis"]
         fn redis_forgets_visits_without_its_log() {
             quick(site_on_redis("")).simulate(0..20).assert_panics("the count goes back");
         }
 
         #[test]
-        #[ignore = "needs redis-server"]
+        #[ignore = "needs redis"]
         fn redis_keeps_visits_with_its_log() {
             let site = site_on_redis("--appendonly yes --appendfsync always");
             quick(site).simulate(0..2).assert_holds();

@@ -34,8 +34,8 @@ fn try_exchange(word: &AtomicU32, expected: u32, new: u32) -> bool {
     status == 0
 }
 
-/// Stores `new` in `word` by a loop of attempts, of which the first loads from `first`. That attempt
-/// may fail if the two differ, as it would after an interrupt.
+/// Stores `new` in `word` by a loop of attempts, of which the first loads from `first`. That
+/// attempt may fail if the two differ, as it would after an interrupt.
 #[inline(never)]
 fn store_by_attempts(word: &AtomicU32, first: &AtomicU32, new: u32) {
     // SAFETY: the sequence is an atomic access to `word`.
