@@ -103,10 +103,28 @@ fn simplify_preemptions(shrinker: &mut Shrinker<'_>) {
             (shrinker.best.plan.preemptions.len(), variants(&shrinker.best.plan));
         if shrinker.try_changes(count, &variants, &remove).is_none()
             && shrinker.try_changes(count, &[], &shorten).is_none()
+            && !remove_two_preemptions(shrinker, &variants)
         {
             return;
         }
     }
+}
+
+/// Tries the plan without each pair of its preemptions, and returns whether one could go. One
+/// preemption may only undo another, by handing the processor back, so that neither can go alone.
+fn remove_two_preemptions(shrinker: &mut Shrinker<'_>, variants: &[Variant<Plan>]) -> bool {
+    const COUNTS: std::ops::RangeInclusive<usize> = 3..=8;
+    let count = shrinker.best.plan.preemptions.len();
+    if !COUNTS.contains(&count) {
+        return false;
+    }
+    let pairs = Vec::from_iter((1..count).flat_map(|last| (0..last).map(move |it| [last, it])));
+    let remove = |plan: &mut Plan, number: usize| {
+        for index in pairs[number] {
+            plan.preemptions.remove(index);
+        }
+    };
+    shrinker.try_changes(pairs.len(), variants, &remove).is_some()
 }
 
 /// Tries to end the load as soon as the violation is complete. If nothing can undo the violation,
