@@ -104,3 +104,44 @@ fn each_preemption_counts_the_passes_of_its_own_callers() {
     site.callers[0] = "another".into();
     assert_eq!(count_with(&launch, &site, &[0]), ("33".into(), 0));
 }
+
+/// By its path, the supervisor takes `atomic_load` for the function of the standard library that
+/// unoptimised code calls for each atomic load.
+mod sync {
+    pub mod atomic {
+        use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+        #[inline(never)]
+        pub fn atomic_load(counter: &AtomicU32) -> u32 {
+            // The increment keeps the compiler from merging this function with an equal one.
+            counter.load(Relaxed) + 1
+        }
+    }
+}
+
+#[inline(never)]
+fn add_and_look(counter: &AtomicU32) -> u32 {
+    counter.fetch_add(1, Relaxed) + black_box(counter).load(Relaxed)
+}
+
+/// On arm64, the atomic instruction that shows the optimised code is in an outline atomic.
+#[test]
+fn a_load_beside_an_atomic_instruction_is_a_point_in_a_crate_with_unoptimised_code() {
+    let mut launch = guest(|| {
+        let counter: &AtomicU32 = Box::leak(Box::default());
+        let other = thread::spawn(|| {
+            thread::park();
+            println!("{}", add(counter, 32) + 32);
+        });
+        for _ in std::io::stdin().lines() {
+            other.thread().unpark();
+            black_box(sync::atomic::atomic_load(counter));
+            black_box(add_and_look(counter));
+        }
+    });
+    launch.rules = Rules::V5;
+    let is_own = |site: &Site| site.function.iter().any(|it| it.ends_with("::add_and_look"));
+    let points = points_of(&launch);
+    let mut sites = points.iter().map(|point| &point.site);
+    assert!(sites.any(|site| site.kind == SiteKind::Load && is_own(site)), "{points:#?}");
+}

@@ -43,7 +43,10 @@ impl Kernel {
         registers.store(tracee)?;
         self.children.shared_state.discount_stop();
         let is_resumed = self.thread(id)?.stopped_at.take() == Some(address);
-        if self.ends_slice_at(id, &registers, is_resumed)? {
+        let breakpoints = &self.process(process)?.image.breakpoints;
+        // Whether a thread retries differs from run to run, so nothing may count such a pass.
+        let is_pass = !is_at_retry(&registers, &|at, length| breakpoints.read(tracee, at, length));
+        if is_pass && self.ends_slice_at(id, &registers, is_resumed)? {
             self.thread(id)?.stopped_at = (self.rules >= Rules::V5).then_some(address);
             return Ok(Some(AfterBreakpoint::Preempted));
         }
@@ -58,8 +61,10 @@ impl Kernel {
             coverage.visit(&mut target, number, &registers);
             is_needed |= coverage.is_watched(address);
         }
-        let may_spin =
-            is_needed && self.rules >= Rules::V5 && repetitions.are_suspicious(&registers);
+        let may_spin = is_pass
+            && is_needed
+            && self.rules >= Rules::V5
+            && repetitions.are_suspicious(&registers);
         let image = &mut self.tasks.processes.get_mut(&process).ok_or(nix::Error::ESRCH)?.image;
         let breakpoints = &mut image.breakpoints;
         if !is_needed {
@@ -84,10 +89,6 @@ impl Kernel {
     /// that ends its time slice.
     fn ends_slice_at(&mut self, id: Id, registers: &Registers, is_resumed: bool) -> Result<bool> {
         let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
-        let breakpoints = &self.process(process)?.image.breakpoints;
-        if is_at_retry(registers, &|address, length| breakpoints.read(tracee, address, length)) {
-            return Ok(false);
-        }
         let occasion = Occasion::Instruction { address: registers.pc(), is_resumed };
         let callers = match self.pending.needs_callers(occasion) {
             true => self.process(process)?.image.unwinder.callers(tracee, registers).names,

@@ -12,7 +12,6 @@ use std::time::Duration;
 use nix::libc;
 use nix::sys::pthread::{pthread_kill, pthread_self};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
-use seedbed_supervisor::Rules;
 
 use crate::common::{check, guest, inside};
 use crate::profile::Engine;
@@ -96,7 +95,6 @@ fn a_thread_that_is_outside_of_a_call_keeps_its_vector_registers() {
             assert!(lanes >= 16, "{lanes}");
         });
     });
-    launch.rules = Rules::V5;
     // SAFETY: the call uses no memory.
     if unsafe { libc::prctl(PR_SVE_GET_VL) } > 0 {
         launch.environment.push(("HAS_SVE".into(), "1".into()));

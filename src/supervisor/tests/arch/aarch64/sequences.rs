@@ -2,6 +2,7 @@
 
 use std::arch::asm;
 use std::hint::black_box;
+use std::io::Write;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::thread;
 use std::time::Duration;
@@ -53,10 +54,35 @@ fn store_by_attempts(word: &AtomicU32, first: &AtomicU32, new: u32) {
     }
 }
 
+/// A word that no sequence stores to.
+static ELSEWHERE: AtomicU32 = AtomicU32::new(0);
+
+/// Whether the first attempt of [`store_by_attempts`] fails if it loads from another word. Arm
+/// leaves that to the processor, so this function says so if a test can show nothing.
+fn can_fail_a_store() -> bool {
+    let word = Box::new(AtomicU32::new(0));
+    let status: u32;
+    // SAFETY: the sequence is an atomic access to `word`.
+    unsafe {
+        asm!(
+            "ldaxr {status:w}, [{source}]",
+            "stlxr {status:w}, wzr, [{word}]",
+            word = in(reg) word.as_ptr(),
+            source = in(reg) ELSEWHERE.as_ptr(),
+            status = out(reg) status,
+        );
+    }
+    if status == 0 {
+        // libtest does not capture this stream.
+        let note = b"not tested: this processor lets a store to another word succeed\n";
+        std::io::stderr().write_all(note).unwrap();
+    }
+    status != 0
+}
+
 /// A program that wakes a second thread when it gets a line, and counts to 5 with the function that
-/// the line names. That thread prints the count as soon as it runs.
+/// the line names, or spins until that thread ends. The thread prints the count when it runs.
 fn program() -> Launch {
-    static ELSEWHERE: AtomicU32 = AtomicU32::new(0);
     let mut launch = guest(|| {
         let counter: &AtomicU32 = Box::leak(Box::default());
         let other = thread::spawn(|| {
@@ -65,9 +91,16 @@ fn program() -> Launch {
         });
         for function in std::io::stdin().lines().map(Result::unwrap) {
             other.thread().unpark();
+            let spin = |first| {
+                while !other.is_finished() {
+                    store_by_attempts(counter, first, 0);
+                }
+            };
             for old in 0..black_box(5) {
                 match function.as_str() {
                     "try_exchange" => while !try_exchange(counter, old, old + 1) {},
+                    "spin" => spin(counter),
+                    "spin with retries" => spin(&ELSEWHERE),
                     _ => store_by_attempts(counter, &ELSEWHERE, old + 1),
                 }
             }
@@ -120,7 +153,31 @@ fn a_sequence_is_one_atomic_instruction_that_succeeds_at_a_breakpoint() {
 
 #[test]
 fn a_store_that_fails_by_chance_counts_as_no_pass() {
-    assert_one_pass_for_each_count("store_by_attempts", 12);
+    if can_fail_a_store() {
+        assert_one_pass_for_each_count("store_by_attempts", 12);
+    }
+}
+
+/// The thread is found to spin after 17 passes, and so before the pass of its preemption.
+#[test]
+fn a_store_that_fails_by_chance_hides_no_spin() {
+    if !can_fail_a_store() {
+        return;
+    }
+    let launch = program();
+    let (sites, _) = covered(&launch, "store_by_attempts");
+    let after = sites.into_iter().find(|site| site.kind == SiteKind::AfterAtomic).unwrap();
+    for line in ["spin", "spin with retries"] {
+        let output = with_tracer(|tracer| {
+            let mut process = tracer.spawn(&launch).unwrap();
+            process.step(0);
+            process.preempt(Preemption::new(Some(after.clone()), 30, 150));
+            process.queue(line);
+            process.step(MS)
+        });
+        let switches = output.unwrap().switches;
+        assert!(matches!(switches[..], [Switch::Spins { .. }, ..]), "{line}: {switches:?}");
+    }
 }
 
 /// The sequence leaves early in the first loop, and stores the same value in the second.
