@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use seedbed_programs::harness::executable::refuse_foreign;
 use seedbed_programs::harness::text::quoted;
 use seedbed_support::corpus::default_corpus;
 use seedbed_support::output::FAILURES;
@@ -45,8 +46,9 @@ fn of_shard(options: &Options) -> Result<Options, String> {
 pub fn run(Stress { command, options }: &Stress, words: &[String]) -> Result<u8, String> {
     options.check()?;
     let invocation = Invocation::of(command)?;
-    which::which(&invocation.program)
+    let program = which::which(&invocation.program)
         .map_err(|_| format!("{} is not found, or is not executable", quoted(&command[..1])))?;
+    refuse_foreign(&quoted(&command[..1]), &program)?;
     let folder = invocation.folder.as_path();
     let checkout = folder.ancestors().find(|it| it.join(".git").exists());
     let case = Case {

@@ -13,6 +13,7 @@ use serde_json::json;
 use super::options::cpu_limit;
 use super::{output, signals};
 use crate::crash::{Command, Fault, Options, POINTS_MAX, RECOVERIES, Test};
+use crate::harness::executable::refuse_foreign;
 use crate::harness::limits::Limits;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::NO_VERDICT;
@@ -110,6 +111,11 @@ impl CrashOptions {
             return Err(unusable(
                 &"the commands need a folder of their own, other than / and /tmp",
             ));
+        }
+        if let Some(name) = self.command.first()
+            && let Ok(program) = which::which_in(name, std::env::var_os("PATH"), &folder)
+        {
+            refuse_foreign(name, &program)?;
         }
         let variables = std::env::vars_os()
             .map(|(name, it)| name.into_string().ok().zip(it.into_string().ok()));

@@ -21,6 +21,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
+//! | `processor`, `executable` | kinds of processor, and programs that are built for another |
 //! | `one_shot` | a command that runs to its exit |
 //! | `front_end`, `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
@@ -37,6 +38,7 @@ pub mod aim;
 pub mod campaign;
 pub mod colours;
 mod delta;
+pub mod executable;
 pub mod front_end;
 #[cfg(feature = "judge")]
 pub mod judges;

@@ -121,9 +121,11 @@ impl<T: Show + Reschedule> Replay<T> {
         }
         let differs = trace.property() != old.property();
         if let Some(property) = old.property().filter(|_| differs) {
-            notes.push(format!(
-                "the file records a violation of \"{property}\", which no longer occurs"
-            ));
+            let finding = match old.processor.if_foreign() {
+                None => "no longer occurs",
+                Some(_) => "these schedules don't show: they can miss a bug that is still there",
+            };
+            notes.push(format!("the file records a violation of \"{property}\", which {finding}"));
         }
         Ok(Replay { trace, notes, status: differs.into() })
     }

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use seedbed_supervisor::Launch;
 use sha2::{Digest, Sha256};
 
+use crate::harness::executable::refuse_foreign;
 use crate::harness::preemptions::PreemptionPoints;
 use crate::harness::summary::{Digests, digest_of_file};
 
@@ -56,6 +57,7 @@ impl Program {
             true => format!("the program {name} is not in the PATH: write ./{name}"),
             false => format!("there is no program {name}"),
         })?;
+        refuse_foreign(name, &executable)?;
         let mut digest = Sha256::new();
         let executable = add_file(&mut digest, &executable)?;
         let mut file_digests =

@@ -16,6 +16,7 @@ use super::assertions;
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
 use super::program::Program;
 use super::revision::Revision;
+use crate::harness::executable::refuse_foreign;
 use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
 use crate::harness::scratch;
 use crate::harness::stages::STAGES;
@@ -90,6 +91,8 @@ fn find_program(cluster: &Cluster, node: &Node, name: &str) -> Result<Vec<String
         };
         return Err(cluster.error(format!("{}: {reason}", node.name)));
     };
+    refuse_foreign(name, &real(program))
+        .map_err(|reason| cluster.error(format!("{}: {reason}", node.name)))?;
     let starter = program.starts_with(CLUSTER_FOLDER).then(|| ENV.to_owned());
     Ok(starter.into_iter().chain([program.display().to_string()]).collect())
 }

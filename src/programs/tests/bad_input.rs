@@ -1,16 +1,20 @@
 //! Bad options and misbehaving programs end with a message, and leave no process behind.
 
+use std::fs;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use libtest_mimic::Trial;
 use serde_json::Value;
 
+use crate::clusters::store;
 use crate::common::{Folder, test_of};
 
 pub fn all() -> Vec<Trial> {
     trials![
         bad_options_are_refused_by_name,
+        a_program_for_another_system_is_refused,
         a_misbehaving_program_is_named_with_its_step,
         a_limit_of_the_supervisor_is_no_violation,
         a_node_that_sends_to_itself_without_end_is_reported,
@@ -44,6 +48,30 @@ fn bad_options_are_refused_by_name() {
         ("--save run.html true", "must end in .json"),
     ] {
         folder.expect(&format!("test {options}"), 2, message);
+    }
+}
+
+fn a_program_for_another_system_is_refused() {
+    let (target, machine, emulator) = match std::env::consts::ARCH {
+        "x86_64" => ("arm64", 183, "qemu-aarch64"),
+        _ => ("x86-64", 62, "qemu-x86_64"),
+    };
+    let folder = Folder::new();
+    // The copy is executable, and stays so when it is overwritten.
+    fs::copy("/bin/true", folder.path("node")).unwrap();
+    let mut foreign = fs::read("/bin/true").unwrap();
+    foreign[18] = machine;
+    let mut programs = vec![("macOS", [0xcf, 0xfa, 0xed, 0xfe].repeat(8))];
+    // With an emulator, Linux executes the other processor's programs.
+    let is_emulated = Path::new("/proc/sys/fs/binfmt_misc").join(emulator).exists();
+    programs.extend((!is_emulated).then_some((target, foreign)));
+    folder.write("c.toml", &store("kv").replace("./self", "./node"));
+    for (target, bytes) in programs {
+        fs::write(folder.path("node"), bytes).unwrap();
+        let message = format!("the program ./node is built for {target}, but this is Linux on");
+        for command in ["test -w echo ./node", "test c.toml", "crash --check true -- ./node"] {
+            folder.expect(command, 2, &message);
+        }
     }
 }
 

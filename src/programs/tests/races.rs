@@ -78,6 +78,7 @@ fn a_race_that_was_kept_on_the_other_processor_guards_here() {
     assert!(recorded.contains("racy_node::next_id"), "{recorded}");
     let origin = format!("of a trace from {other}");
     folder.expect("replay kept/race.json --confirm-command", 0, &origin);
+    folder.expect("replay kept/race.json -- ./self racy-node --lock", 1, "they can miss a bug");
 
     let test = format!("{TEST} --time-limit 10 --seeds 0 --regressions kept -- ./self racy-node");
     folder.expect(&test, 1, &format!("in the regression trace kept/race.json from {other}, "));

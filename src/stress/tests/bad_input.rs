@@ -22,6 +22,9 @@ pub fn bad_input_names_its_cause() {
     ] {
         project.run(&format!("cargo seedbed {arguments}")).expect(2, &[cause]);
     }
+    let for_macos = r"printf '\317\372\355\376%020d' 0 >mac && chmod +x mac";
+    let line = format!("{for_macos} && cargo seedbed stress -- ./mac");
+    project.run(&line).expect(2, &["./mac is built for macOS"]);
     let endless_runner = "
         #![feature(custom_test_frameworks)]
         #![test_runner(wait)]
