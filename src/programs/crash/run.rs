@@ -236,7 +236,9 @@ impl Recording {
         let overflow = "leaves more than 4,096 operations, 64 MiB or 256 files unsynced";
         self.excess.clone().or_else(|| match &self.ending.failure {
             None => Some(self.ending.clause()),
-            Some(failure) if failure.is_supervisor_limit() => Some(self.ending.clause()),
+            Some(failure) if failure.is_supervisor_limit() || failure.is_resource_limit() => {
+                Some(self.ending.clause())
+            }
             _ if self.has_overflowed => Some(overflow.to_owned()),
             _ => self.leaves_process.then(|| "leaves a process behind".to_owned()),
         })
