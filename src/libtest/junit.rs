@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::SystemTime;
@@ -114,8 +114,10 @@ pub fn leave_open(id: u64) {
 /// # Panics
 /// If the file can't be written.
 fn change(change: impl FnOnce(&mut Vec<Entry>)) {
-    let Some(path) = std::env::var_os("SEEDBED_JUNIT").map(PathBuf::from) else { return };
-    let path = Package::current().in_root(&path);
+    let Some(path) = std::env::var_os("SEEDBED_JUNIT").filter(|path| !path.is_empty()) else {
+        return;
+    };
+    let path = Package::current().in_root(Path::new(&path));
     let written = {
         let mut own = OWN.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut own);

@@ -175,6 +175,8 @@ fn a_failure_has_a_shrunk_listing_a_page_and_a_junit_entry() {
     assert!(junit().contains("failures=\"1\"") && junit().contains("c1 panics at"), "{}", junit());
     package.expect(&[("SEEDBED_JUNIT", "junit.xml")], true, "no violation in 1 run");
     assert!(junit().contains("tests=\"1\" failures=\"0\" errors=\"0\""), "{}", junit());
+    // A CI template leaves a variable empty if it has no value.
+    package.expect(&[("SEEDBED_JUNIT", "")], true, "no violation in 1 run");
 }
 
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
