@@ -20,7 +20,7 @@ const SMALL_OWNER: u64 = 200;
 pub enum Strategy {
     /// Up to three passes anywhere, as the priority change points of PCT.
     Pct,
-    /// A chance at each pass, which gives up to 32 preemptions.
+    /// A chance at each sampled pass, which gives up to 32 preemptions.
     RandomWalk,
     /// Several passes of points that use the same memory or follow each other. A race that needs
     /// two preemptions mostly needs both in one data structure.

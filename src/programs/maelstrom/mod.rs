@@ -15,9 +15,9 @@
 //!   faults have ended, it gets three more of that type within 30 seconds, or longer with
 //!   `--latency`. It must respond to one. Transactions that only read are a type of their own.
 //! - **Times.** The seed boots each node within the first 100 ms, and messages to it wait until
-//!   then. With `power-loss`, a sync takes 0.5 to 5 ms.
-//! - **Sizes.** A node may bring 100,000 messages into flight. A run has at most 64 nodes, 1,000
-//!   clients, 500,000 requests, an hour, and 500 MB of messages and logs.
+//!   then. With `power-loss` or `disk-error`, a sync takes 0.5 to 5 ms.
+//! - **Sizes.** All nodes together may have 100,000 messages in flight. A run has at most 64 nodes,
+//!   1,000 clients, 500,000 requests, an hour, and 500 MB of messages and logs.
 //!
 //! # The search for races
 //!

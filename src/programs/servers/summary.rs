@@ -116,7 +116,7 @@ pub struct Statistics {
     /// The nodes whose values an invariant has checked.
     #[serde(default)]
     publishers: ByNode,
-    /// The clients that have exited before their last step.
+    /// The clients that have exited before their last step, or with an error.
     #[serde(default)]
     left: ByNode,
     /// The servers that have exited cleanly during a fault of the user.
@@ -364,7 +364,8 @@ impl Summarize for Test {
                 "no `Fault::Stop` or `custom_fault` takes effect before a call that succeeds".into()
             }
             Some(Nemesis::Command) => format!(
-                "no `{}` is tested: none exits with 0 before a call that succeeds",
+                "no `{}` is tested: none exits with 0, or sends its signal, before a call \
+                 that succeeds",
                 name(Setting::CustomFault)
             ),
             // A cluster file only gets a note, so that it keeps its verdict of earlier releases.
@@ -404,7 +405,7 @@ impl Summarize for Test {
             counted(old, "run")
         );
         let left =
-            totals.statistics.left.notes(|name| format!("{name} has exited before its last step"));
+            totals.statistics.left.notes(|name| format!("{name} has exited early, or has failed"));
         let unflushed = totals.statistics.unflushed.notes(|name| {
             format!(
                 "{name} must flush each assertion, or a false one goes unnoticed: it has left \

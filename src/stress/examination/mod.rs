@@ -163,7 +163,7 @@ impl Examination<'_> {
         let mut conditions = self.conditions(Duration::from_secs(10));
         let Outcome { native, tally, status, .. } = self.outcome;
         if self.simulation.passing().is_none() {
-            conditions.time_limit = budget;
+            conditions.time_limit = budget.min(NATIVE_TIME_MAX);
         }
         let run = &self.simulation.baseline.run;
         let sleep_max = budget.max(self.options.budget().unwrap_or(BUDGET) / NATIVE_PART);

@@ -69,12 +69,12 @@ pub(super) enum Note {
 pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
     ("Emulated", &[
         (Note::Virtual,
-            "Waits, times, ids and random bytes are virtual."),
+            "Timeouts, clocks, process and thread ids, and random bytes are simulated."),
         (Note::Transfers,
-            "The supervisor takes the standard streams, seeds the random devices, and holds a \
-             thread until its call would not block. `MSG_WAITALL` on a Unix socket can still \
-             block, which makes the test *incomplete*. Without a network interface, a send to an \
-             address fails with `EACCES`."),
+            "The supervisor captures the standard streams, answers reads of the random devices \
+             from the seed, and suspends a thread until its call would not block. `MSG_WAITALL` \
+             on a Unix socket can still block, which makes the test *incomplete*. Without a \
+             network interface, a send to an address fails with `EACCES`."),
         (Note::Batches,
             "The call works on the sockets of a network interface. On a Unix socket, it fails with \
              `ENOSYS`."),
@@ -92,11 +92,12 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::Signals,
             "Stop signals are dropped, and no signal reaches a process outside the program."),
         (Note::SignalFiles,
-            "A child process must create its own."),
+            "A child process can't use an inherited signalfd, and must create its own."),
         (Note::EventFiles,
             "The supervisor forgets closed timers, and lets Linux create the file."),
         (Note::TranslatedId,
-            "The supervisor translates the id, and the result is the host's."),
+            "The supervisor replaces the simulated id by the real one, and returns the host's \
+             result."),
         (Note::Usage,
             "User time is the virtual time in which the program has not waited. All other counts \
              are 0."),
@@ -113,7 +114,7 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::Descriptors,
             "The supervisor notes which descriptors are closed."),
         (Note::PositionedReads,
-            "The supervisor seeds the random devices."),
+            "Reads of the random devices return bytes from the seed."),
         (Note::Code,
             "The supervisor makes `cpuid`, `rdrand` and `rdseed` trap in a mapped library, and \
              otherwise the call is like `munmap`."),
@@ -140,7 +141,8 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::SettingClocks,
             "The call fails with `EPERM`."),
         (Note::Unknown,
-            "A number below 512 that has no row is treated like the first calls of this table."),
+            "Any other call with a number below 512 is treated like those in the first row of \
+             this table."),
     ]),
     ("Passed to Linux, and deterministic", &[
         (Note::Memory,
@@ -195,13 +197,13 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "Unix sockets are real. `SCM_CREDENTIALS` has a real process id, and `SO_TIMESTAMP` \
              the real time."),
         (Note::SystemV,
-            "Without a namespace, the objects and their ids are the host's, and a wait passes in \
-             real time."),
+            "Without a namespace, the objects and their ids are the host's, and a call that \
+             blocks takes real time."),
         (Note::Devices,
             "The result is that of the real device or file system."),
         (Note::HostObjects,
-            "The objects and their ids are the host's, and other processes share them. A wait \
-             passes in real time, and a long one makes the test *incomplete*."),
+            "The objects and their ids are the host's, and other processes share them. A call \
+             that blocks takes real time, and a long one makes the test *incomplete*."),
         (Note::RealIds,
             "Ids are not translated, so a virtual id finds no process, not even the caller. With \
              the id 0 or a real id, the call reads or changes the host's state."),

@@ -13,15 +13,21 @@ const INTRODUCTION: &str = "\
 This page says what the [supervisor](machine.md) does with each system
 call of Linux on x86-64, and with those of them that arm64 has. It is generated from
 [the table](../src/supervisor/linux/kernel/syscalls/table.rs) that also gives the seccomp filter.
-A call of the 32-bit interface kills its process, and one of the x32 interface goes to Linux unseen.
-A stored trace keeps the rules with which it was recorded.
+Some notes depend on whether the program has a simulated *network interface*, a simulated *disk*, or
+a *namespace*, which is its own view of paths and file metadata.
+[The last section](#calls-that-a-device-takes-first) says which programs have these devices.
+
+A system call through the 32-bit interface kills its process. A call through the x32 interface goes
+to Linux, and the supervisor does not see it. A trace from an older version of seedbed is replayed
+with that version's handling of system calls.
 ";
 
 const DEVICES: &str = "
 ## Calls that a device takes first
 
-The nodes of a [cluster](servers.md) have all three devices. A Maelstrom node has only a disk, and
-only with the faults `crash`, `power-loss` and `disk-error`.
+A *device* is a simulated part of the machine. It handles the calls below before the rules above
+apply. The nodes of a [cluster](servers.md) have all three devices. A Maelstrom node has only a
+disk, and only with the fault `power-loss` or `disk-error`.
 
 | device | calls |
 |---|---|
