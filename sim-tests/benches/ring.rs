@@ -8,14 +8,16 @@ use models::caches::ring::Ring;
 
 const POINTS: u32 = 100;
 
-/// The nanoseconds for each key, in the best of five rounds.
+/// The nanoseconds for each key, in the median of five rounds.
 fn time(keys: &[String], look_up: impl Fn(&String) -> bool) -> f64 {
     let round = |_| {
         let begin = Instant::now();
         assert!(keys.iter().all(&look_up));
         begin.elapsed().as_secs_f64() * 1e9 / keys.len() as f64
     };
-    (0..5).map(round).fold(f64::MAX, f64::min)
+    let mut times = [(); 5].map(round);
+    times.sort_by(f64::total_cmp);
+    times[2]
 }
 
 fn main() {

@@ -1,6 +1,6 @@
 //! The speed and the memory of the checker on the catalogue's recorded proofs of more than 100,000
-//! states. All run on one thread, each in a process of its own, and the fastest of several runs
-//! counts.
+//! states. All run on one thread, each in a process of its own, and each figure is the median of
+//! three runs.
 //!
 //! `BEFORE` may name the command `seedbed` of an earlier commit, which is then measured in turn.
 
@@ -72,18 +72,18 @@ fn measure(program: &Path, world: &str) -> Measurement {
     }
 }
 
-/// The fastest run of each program. They run in turn.
-fn fastest(programs: &[&Path], world: &str) -> Vec<Measurement> {
-    let mut best = Vec::from_iter(programs.iter().map(|program| measure(program, world)));
-    for _ in 1..REPETITIONS {
-        for (best, program) in best.iter_mut().zip(programs) {
-            let again = measure(program, world);
-            if again.states_per_second > best.states_per_second {
-                *best = again;
-            }
+/// The run of each program that has its median speed. The programs run in turn.
+fn median_runs(programs: &[&Path], world: &str) -> Vec<Measurement> {
+    let mut runs = vec![Vec::new(); programs.len()];
+    for _ in 0..REPETITIONS {
+        for (runs, program) in runs.iter_mut().zip(programs) {
+            runs.push(measure(program, world));
         }
     }
-    best
+    Vec::from_iter(runs.into_iter().map(|mut runs| {
+        runs.sort_by(|one, other| one.states_per_second.total_cmp(&other.states_per_second));
+        runs[REPETITIONS / 2]
+    }))
 }
 
 fn stateright_states_per_second(world: &str) -> f64 {
@@ -116,12 +116,13 @@ pub fn table() {
     println!("{}", if before.is_some() { "  before  its bytes/state" } else { "" });
     let (mut yardstick, mut speeds) = (None, vec![Vec::new(); programs.len()]);
     for world in [YARDSTICK].into_iter().chain(worlds.iter().map(String::as_str)) {
-        let measured = fastest(&programs, world);
+        let measured = median_runs(&programs, world);
         let Measurement { states, states_per_second: speed, bytes_per_state } = measured[0];
         let name = world.split(' ').next().expect("it has a name");
         print!("{name:26}{states:>9}{speed:>11.0}{bytes_per_state:>13.0}");
         print!("{:>11.2}", speed / *yardstick.get_or_insert(speed));
-        print!("{:>12.0}", speed / stateright_states_per_second(world));
+        let of_stateright = (0..REPETITIONS).map(|_| stateright_states_per_second(world));
+        print!("{:>12.0}", speed / median(of_stateright.collect()));
         if let Some(before) = measured.get(1) {
             print!("{:>8.2}{:>17.0}", speed / before.states_per_second, before.bytes_per_state);
         }

@@ -1,4 +1,4 @@
-//! The cluster whose cost `docs/performance.md` states: three nodes, and 50 steps in each seed.
+//! The cheapest cluster on axum, which has no bug: three nodes, and 50 steps in each seed.
 
 use seedbed_cluster::Cluster;
 
