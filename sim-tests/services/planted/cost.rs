@@ -1,4 +1,4 @@
-//! The cheapest cluster on axum, which has no bug: three nodes, and 50 steps in each seed.
+//! A minimal cluster on axum, which has no bug: three nodes, and 50 steps in each seed.
 
 use seedbed_cluster::Cluster;
 
