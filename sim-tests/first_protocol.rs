@@ -3,6 +3,7 @@
 
 mod cache;
 mod lock;
+mod torn;
 
 use seedbed::report::regressions::TestEffect;
 use seedbed::run::Runner;

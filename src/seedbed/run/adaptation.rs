@@ -75,7 +75,7 @@ impl AnyScenario {
     pub(super) fn read_and_search(&self, file: &Trace) -> Result<Adapted, Unsupported> {
         let run = self.read(file)?;
         let run = if may_have_other_times(&run) { run } else { run.retimed(file) };
-        Ok(run.searched(file))
+        Ok(run.with_shifted_crash(file).searched(file))
     }
 
     /// Refuses a trace whose own scenario is in the catalogue, and belongs to another protocol.

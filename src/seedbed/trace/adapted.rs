@@ -1,12 +1,13 @@
 //! A saved trace in a scenario that has changed since: messages, timers and operations have other
 //! names or fields, or no longer occur, and timers have other lengths.
 //!
-//! A trace is adapted in up to three stages. The later ones cost more, and are needed only while
+//! A trace is adapted in up to four stages. The later ones cost more, and are needed only while
 //! the run lacks the saved violation.
 //!
 //! 1. `Adapted::read` takes the counterpart of each step that has one, and leaves out the others.
 //! 2. `Adapted::retimed` searches for other times of the steps.
-//! 3. `Adapted::searched` model-checks the runs that branch off from the result.
+//! 3. `Adapted::with_shifted_crash` tries other crash points in the torn steps.
+//! 4. `Adapted::searched` model-checks the runs that branch off from the result.
 
 use std::cell::OnceCell;
 use std::cmp::Ordering;
@@ -23,6 +24,12 @@ use super::metered::metered;
 use super::neighbourhood::{self, Branch};
 use super::resemblance::{Kept, shared_names_to_half};
 use super::{BadTrace, ReplayedRun, Trace, followed, replay_recorded, retiming, saved};
+
+/// The numbers of effects by which the crash of a torn step is moved, in this order.
+const CRASH_SHIFTS: [i16; 8] = [1, -1, 2, -2, 3, -3, 4, -4];
+
+/// The most runs that are tried with a moved crash.
+const SHIFTED_RUNS_MAX: usize = 32;
 
 /// The first step at which a saved trace differs from the run that follows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -180,7 +187,12 @@ impl Adapted {
     fn missed_violation<'a>(&self, file: &'a Trace) -> Option<&'a str> {
         let may_differ =
             self.instance.timed() || !self.omitted.is_empty() || self.changed_call.is_some();
-        let recorded = file.violation.as_ref().filter(|_| may_differ && !file.lacks_clocks())?;
+        may_differ.then(|| self.lacking_violation(file)).flatten()
+    }
+
+    /// The saved violation, if this run has none.
+    fn lacking_violation<'a>(&self, file: &'a Trace) -> Option<&'a str> {
+        let recorded = file.violation.as_ref().filter(|_| !file.lacks_clocks())?;
         let is_missed = matches!(self.violation(file), Ok(None));
         is_missed.then(|| self.instance.current_property(&recorded.property))
     }
@@ -214,6 +226,28 @@ impl Adapted {
             }
         }
         best
+    }
+
+    /// The run with another crash point in one torn step, if it then has the saved violation. A
+    /// trace counts the effects before the crash, so it has another point once an edit adds one.
+    pub(crate) fn with_shifted_crash(self, file: &Trace) -> Adapted {
+        let Some(property) = self.lacking_violation(file) else { return self };
+        let shifted = CRASH_SHIFTS.into_iter().flat_map(|shift| {
+            file.trace.iter().enumerate().filter_map(move |(step, words)| {
+                Some((step, saved::with_shifted_crash(words, shift)?))
+            })
+        });
+        for (step, words) in shifted.take(SHIFTED_RUNS_MAX) {
+            let mut trace = file.trace.clone();
+            trace[step] = words;
+            let (run, counterparts) = alignment::greedy(&self.instance, &trace, false);
+            let other = Adapted::aligned(&self.instance, file, &run, counterparts);
+            if matches!(other.violation(file), Ok(Some(found)) if found.property == property) {
+                let Adapted { actions, cycle, violation, .. } = other;
+                return Adapted { actions, cycle, violation, ..self };
+            }
+        }
+        self
     }
 
     /// A run near this one that has the saved violation, or else this run.

@@ -209,6 +209,15 @@ pub(super) fn crashed(words: &str) -> Option<NodeId> {
     words.strip_prefix('n')?.split_once(" crashes")?.0.parse().ok().map(NodeId)
 }
 
+/// A torn step whose crash comes `shift` effects later. `None` if the step is not torn, or if the
+/// crash would come before the step.
+pub(super) fn with_shifted_crash(words: &str, shift: i16) -> Option<String> {
+    let (event, crash) = words.rsplit_once(", and crashes after ")?;
+    let (kept, rest) = crash.split_once(' ')?;
+    let kept = kept.parse::<u16>().ok()?.checked_add_signed(shift)?;
+    Some(format!("{event}, and crashes after {kept} {rest}"))
+}
+
 /// Whether a named fault happens within a step.
 pub(super) fn injects_fault(words: &str) -> bool {
     words.contains(", injecting ")
