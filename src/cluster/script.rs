@@ -11,7 +11,8 @@ use crate::program::strings;
 ///
 /// Each method blocks its thread for up to a simulated millisecond, and has had its effect when it
 /// returns. A script ends only its own faults, so a random one may still keep a node down. The test
-/// fails if a name is unknown.
+/// fails if a name is unknown, if `start` is to end a pause, or if `resume` is to end a crash
+/// or a stop.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Script;

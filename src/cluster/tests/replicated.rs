@@ -144,6 +144,25 @@ fn a_write_survives_the_loss_of_its_leader() {
         .assert_holds();
 }
 
+#[test]
+#[ignore = "slow"]
+fn the_servers_agree_on_a_write_that_a_crash_interrupts() {
+    store(true)
+        .script(async |script| {
+            elect("a").await;
+            script.pause("b");
+            let write = tokio::spawn(ask("a", "set 1"));
+            sleep(Duration::from_millis(200)).await;
+            assert!(!write.is_finished(), "the write does not wait for b");
+            script.crash("a");
+            script.resume("b");
+            assert!(write.await.unwrap().is_none(), "the crash has missed the write");
+            assert_eq!(elect("b").await, elect("c").await);
+        })
+        .simulate(0..5)
+        .assert_holds();
+}
+
 /// The tests of `from_cargo` run this one with the bug, which the variable `VARIANT` selects.
 #[test]
 #[ignore = "slow"]

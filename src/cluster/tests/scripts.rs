@@ -150,6 +150,27 @@ fn an_unknown_name_fails_the_test() {
     pair().blocking_script(|script| script.crash("s3")).simulate(0..1).assert_holds();
 }
 
+/// Lets a script `begin` a fault of s1, and then `end` it.
+fn begin_and_end(begin: fn(Script, &str), end: fn(Script, &str)) {
+    let cluster = pair().blocking_script(move |script| {
+        begin(script, "s1");
+        end(script, "s1");
+    });
+    cluster.simulate(0..1).assert_holds();
+}
+
+#[test]
+#[should_panic = "`script`: s1 is paused: call `resume`"]
+fn a_start_does_not_end_a_pause() {
+    begin_and_end(Script::pause, Script::start);
+}
+
+#[test]
+#[should_panic = "`script`: s1 is down: call `start`"]
+fn a_resume_does_not_end_a_crash() {
+    begin_and_end(Script::crash, Script::resume);
+}
+
 /// s1 leads. After `fault` has hit it, s2 leads for an instant.
 fn with_two_leaders(fault: fn(Script, &str)) -> Cluster {
     let cluster = pair().script(async move |script| {

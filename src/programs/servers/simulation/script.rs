@@ -112,15 +112,22 @@ impl Simulation<'_> {
             Action::Heal => return self.end_scripted(&|it| matches!(it, Fault::Partition(_))),
             Action::Start(name) => {
                 let node = self.target_named(name)?;
-                return self
-                    .end_scripted(&|it| [Fault::Crash(node), Fault::Stop(node)].contains(it));
+                let outages = [Fault::Crash(node), Fault::Stop(node)];
+                if self.has_scripted(&[Fault::Pause(node)]) && !self.has_scripted(&outages) {
+                    return Err(refusal(format!("{name} is paused: call `resume`, not `start`")));
+                }
+                return self.end_scripted(&|it| outages.contains(it));
             }
             Action::Resume(name) => {
-                let pause = Fault::Pause(self.target_named(name)?);
-                return self.end_scripted(&|it| *it == pause);
+                let node = self.target_named(name)?;
+                let outages = [Fault::Crash(node), Fault::Stop(node)];
+                if self.has_scripted(&outages) && !self.has_scripted(&[Fault::Pause(node)]) {
+                    return Err(refusal(format!("{name} is down: call `start`, not `resume`")));
+                }
+                return self.end_scripted(&|it| *it == Fault::Pause(node));
             }
         };
-        if self.scripted.iter().any(|(_, present)| *present == fault) {
+        if self.has_scripted(std::slice::from_ref(&fault)) {
             return Ok(());
         }
         let index = self.next_unplanned_index;
@@ -128,6 +135,11 @@ impl Simulation<'_> {
         self.scripted.push((index, fault.clone()));
         self.run.scripted.insert(self.positions + 1);
         self.begin_fault(index, fault)
+    }
+
+    /// Whether the script has begun one of these `faults`, and has not ended it.
+    fn has_scripted(&self, faults: &[Fault]) -> bool {
+        self.scripted.iter().any(|(_, present)| faults.contains(present))
     }
 
     fn node_named(&self, name: &str) -> Result<usize, Stop> {
