@@ -1,7 +1,7 @@
 //! The options that both commands have, and how they are told from those of cargo.
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Command};
@@ -19,7 +19,8 @@ const REPEATED: [&str; 4] = ["cpu-limit", "max-calls", "memory", "regressions"];
 
 #[derive(Args, Clone)]
 pub struct Options {
-    /// The seeds of each test, such as 0..1000. By default, up to 100 run for at most 10 seconds
+    /// The seeds of each test: a range such as 0..1000, or one seed. By default, up to 100 run for
+    /// at most 10 seconds
     #[arg(long, value_name = "A..B", value_parser = parse_open_seeds, help_heading = "Seeds")]
     pub seeds: Option<Range<u64>>,
     /// Starts further seeds of each test for this long, such as 60s
@@ -116,13 +117,19 @@ impl Options {
             self.regressions.as_ref().filter(|it| !it.is_dir() && !self.keep)
         {
             return Err(format!("`--regressions {}`: there is no such folder", folder.display()));
-        } else if let Some(path) = &self.junit {
+        } else if let Some(path) = self.junit.as_ref().filter(|path| !lacks_folder(path)) {
             seedbed_support::files::check(path)
                 .map_err(|why| seedbed_support::output::unwritable(path, &why))?;
         }
         seedbed_supervisor::availability()
             .map_err(|why| format!("no test can be simulated here: {why}"))
     }
+}
+
+/// Whether the folder of `path` is yet to be made, as `target/seedbed` is in a new checkout.
+fn lacks_folder(path: &Path) -> bool {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    folder.is_some_and(|folder| folder.try_exists().is_ok_and(|exists| !exists))
 }
 
 /// The words of a command line, by whom they are for.

@@ -195,8 +195,8 @@ impl Report<'_> {
         lines.extend(outcome.cause.iter().map(ToString::to_string));
         if *status == Status::Flaky && failure.iter().any(|it| it.trace.run.preemptions.is_empty())
         {
-            let cause =
-                "it needs no preemption, only an order of its threads, random bytes or a time";
+            let cause = "it needs no preemption, only an order of its threads, a time on the \
+                         clock, or random bytes such as those that order a `HashMap`";
             lines.push(cause.to_owned());
         }
         lines.extend(match failure {

@@ -74,7 +74,11 @@ impl Suite {
             traces::regressions(&self.regressions)?.into_iter().partition(is_selected);
         if !self.is_filtered {
             self.notes.extend(others.iter().map(|Saved { path, test, .. }| {
-                format!("{} is not replayed: it is of `{test}`, which does not run", path.display())
+                format!(
+                    "{} is not replayed: it is of `{test}`, which does not run. After a rename, \
+                     change the name under `test` in that file",
+                    path.display()
+                )
             }));
         } else if !others.is_empty() {
             self.notes
@@ -161,6 +165,11 @@ impl Suite {
         let omitted = outcomes.iter().filter(|it| it.native.omission.is_some()).count();
         self.notes.extend((omitted > 0).then(|| {
             format!("only simulated: {}, which may still fail natively", counted(omitted, "test"))
+        }));
+        let seeds = options.seeds();
+        self.notes.extend((seeds.start > 1 && seeds.end - seeds.start == 1).then(|| {
+            let seed = seeds.start;
+            format!("`--seeds {seed}` is one seed: for {seed} seeds, write `--seeds 0..{seed}`")
         }));
         if options.json {
             report::print_json(&report.json(&outcomes, self.ignored, &self.notes));

@@ -28,7 +28,10 @@ impl Examination<'_> {
                 return Ok(Some(Trace { from: saved.trace.from.clone(), ..own }));
             }
         }
-        let found = self.replayer().search(&saved.trace, saved.share)?;
+        // Only a kept trace has a measured share. A given one may be of a very rare failure.
+        let may_be_rare = self.options.replay.is_some() && !self.simulation.needs_one_seed();
+        let share = saved.share.or(may_be_rare.then(Share::default));
+        let found = self.replayer().search(&saved.trace, share)?;
         let (path, schedules) = (saved.path.display(), found.schedules);
         let note = match &found.trace.verdict {
             Verdict::Violated(_) => return Ok(Some(found.trace)),
@@ -57,7 +60,12 @@ impl Examination<'_> {
         {
             found = self.search(saved)?;
         }
-        let Some(trace) = found else { return Ok(false) };
+        let Some(trace) = found else {
+            if self.options.replay.is_some() && (self.options.keep || self.options.debug) {
+                self.outcome.notes.push("there is no failure to keep or to debug".to_owned());
+            }
+            return Ok(false);
+        };
         self.outcome.status = Status::Reproduced;
         let is_given = self.options.replay.is_some();
         if is_given && saved.trace.processor.if_foreign().is_none() {

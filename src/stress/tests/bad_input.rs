@@ -18,6 +18,7 @@ pub fn bad_input_names_its_cause() {
         ("test --no-such-option", "--no-such-option"),
         ("test --replay Cargo.toml", "is no trace"),
         ("test --regressions nowhere", "no such folder"),
+        ("test --junit Cargo.toml/folder/a.xml", "can't be written"),
         ("stress -- ./nothing", "./nothing is not found"),
     ] {
         project.run(&format!("cargo seedbed {arguments}")).expect(2, &[cause]);

@@ -12,6 +12,9 @@ pub fn a_plain_test_needs_one_seed_and_keeps_its_attributes() {
     let parts = ["BROKEN", "fails 5 of 5 runs", "did not panic as expected"];
     project.run("cargo seedbed test --junit=a.xml --lib -- --ignored").expect(1, &parts);
     assert!(fs::read_to_string(project.path("a.xml")).unwrap().contains("message=\"BROKEN"));
+    let line = "cargo seedbed test plain_sum --seeds 1000 --junit target/new/folder/a.xml";
+    project.run(line).expect(0, &["for 1000 seeds, write `--seeds 0..1000`"]);
+    assert!(project.path("target/new/folder/a.xml").is_file());
     let names = |options: &str| {
         let line = format!("cargo seedbed test --json plain {options}");
         project.run(&line).expect(0, &[]).of_tests("/name")
@@ -52,6 +55,9 @@ pub fn random_bytes_get_all_seeds_and_the_same_result_on_any_number_of_cores() {
     });
     assert_eq!(one[0], ["flaky"]);
     assert_eq!(one, three);
+    let replay = one[2][0]["replay"].as_str().unwrap();
+    let parts = ["nor under 200 other schedules", "no failure to keep"];
+    project.run(&format!("FIXED=1 {replay} --keep")).expect(0, &parts);
 }
 
 pub fn a_test_that_never_ends_has_not_passed() {
