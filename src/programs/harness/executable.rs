@@ -4,32 +4,51 @@
 //! error would then look like a failure of the program.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read, Write};
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 use super::processor::Processor;
+use super::scratch;
 
-/// The folder that has a file for each emulator of another processor.
-const EMULATORS: &str = "/proc/sys/fs/binfmt_misc";
+/// The first bytes of an executable. Those of an ELF file end with its processor.
+type Header = [u8; 20];
+
+/// Linux's error for a file that it has no way to execute.
+const ENOEXEC: i32 = 8;
 
 /// What the executable at `path` was built for, if this Linux can't execute it.
 fn foreign_target(path: &Path) -> Option<String> {
-    let mut header = [0; 20];
+    let mut header = Header::default();
     File::open(path).ok()?.read_exact(&mut header).ok()?;
-    // An ELF header has the processor at offset 18.
-    let (processor, emulator) = match header {
-        [0xcf, 0xfa, 0xed, 0xfe, ..] => return Some("macOS".to_owned()),
-        [0x7f, b'E', b'L', b'F', .., 62, 0] => (Processor::X86_64, "qemu-x86_64"),
-        [0x7f, b'E', b'L', b'F', .., 183, 0] => (Processor::Arm64, "qemu-aarch64"),
+    let processor = match header {
+        // A universal binary counts its processors where a Java class has its version.
+        [0xcf, 0xfa, 0xed, 0xfe, ..] | [0xca, 0xfe, 0xba, 0xbe, 0, 0, 0, 1..=8, ..] => {
+            return Some("macOS".to_owned());
+        }
+        [0x7f, b'E', b'L', b'F', .., 62, 0] => Processor::X86_64,
+        [0x7f, b'E', b'L', b'F', .., 183, 0] => Processor::Arm64,
         _ => return None,
     };
-    let foreign = processor.if_foreign().filter(|_| !Path::new(EMULATORS).join(emulator).exists());
-    foreign.map(|processor| processor.to_string())
+    let foreign = processor.if_foreign()?;
+    let has_no_emulator = execute(&header).is_err_and(|it| it.raw_os_error() == Some(ENOEXEC));
+    has_no_emulator.then(|| foreign.to_string())
+}
+
+/// Executes a file that has only this header. Linux starts an emulator for it, if it has one. A
+/// container uses the emulators of its host, but does not list them in `/proc`.
+fn execute(header: &Header) -> io::Result<()> {
+    let folder = scratch::folder()?;
+    let path = folder.path().join("header");
+    File::create(&path)?.write_all(header)?;
+    scratch::set_mode(&path, 0o700)?;
+    let mut command = Command::new(path);
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status().map(drop)
 }
 
 /// Refuses the program `name`, which is at `path`, if this Linux can't execute it.
 pub fn refuse_foreign(name: &str, path: &Path) -> Result<(), String> {
-    match foreign_target(path).filter(|_| cfg!(target_os = "linux")) {
+    match cfg!(target_os = "linux").then(|| foreign_target(path)).flatten() {
         Some(target) => Err(format!(
             "the program {name} is built for {target}, but this is Linux on {}: build it here",
             Processor::HOST

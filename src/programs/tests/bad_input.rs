@@ -1,7 +1,6 @@
 //! Bad options and misbehaving programs end with a message, and leave no process behind.
 
 use std::fs;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -52,18 +51,22 @@ fn bad_options_are_refused_by_name() {
 }
 
 fn a_program_for_another_system_is_refused() {
-    let (target, machine, emulator) = match std::env::consts::ARCH {
-        "x86_64" => ("arm64", 183, "qemu-aarch64"),
-        _ => ("x86-64", 62, "qemu-x86_64"),
+    let (target, machine) = match std::env::consts::ARCH {
+        "x86_64" => ("arm64", 183),
+        _ => ("x86-64", 62),
     };
     let folder = Folder::new();
     // The copy is executable, and stays so when it is overwritten.
     fs::copy("/bin/true", folder.path("node")).unwrap();
     let mut foreign = fs::read("/bin/true").unwrap();
     foreign[18] = machine;
-    let mut programs = vec![("macOS", [0xcf, 0xfa, 0xed, 0xfe].repeat(8))];
+    let mut programs = vec![
+        ("macOS", [0xcf, 0xfa, 0xed, 0xfe].repeat(8)),
+        ("macOS", [0xca, 0xfe, 0xba, 0xbe, 0, 0, 0, 2].repeat(4)),
+    ];
     // With an emulator, Linux executes the other processor's programs.
-    let is_emulated = Path::new("/proc/sys/fs/binfmt_misc").join(emulator).exists();
+    fs::write(folder.path("node"), &foreign).unwrap();
+    let is_emulated = std::process::Command::new(folder.path("node")).output().is_ok();
     programs.extend((!is_emulated).then_some((target, foreign)));
     folder.write("c.toml", &store("kv").replace("./self", "./node"));
     for (target, bytes) in programs {
