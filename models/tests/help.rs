@@ -5,8 +5,7 @@ use crate::common::{command, read, root, seedbed, temporary};
 const MAIN_COMMANDS: [&str; 9] =
     ["list", "check", "simulate", "replay", "shrink", "explore", "judge", "test", "run"];
 
-/// The most options that a command may have without groups, besides [`COMMON_OPTIONS`].
-const UNGROUPED_MAX: usize = 6;
+/// The options of every command, which are in no group.
 const COMMON_OPTIONS: [&str; 3] = ["--color", "--help", "--version"];
 
 /// The most lines that the text of one option may have at 100 columns.
@@ -106,12 +105,11 @@ fn assert_has_example(name: &str, help: &str) {
 fn assert_options_are_short_and_in_groups(help: &str) {
     let entries = entries(help);
     assert!(!entries.is_empty(), "{help}");
-    let needs_groups = entries.iter().filter(|it| it.is_own_option()).count() > UNGROUPED_MAX;
     for entry in &entries {
         let (name, length) = (entry.name, entry.length());
         assert!((1..=LINES_MAX).contains(&length), "`{name}` has {length} lines:\n{help}");
         let is_ungrouped = entry.is_own_option() && entry.heading == "Options:";
-        assert!(!(needs_groups && is_ungrouped), "`{name}` is in no group:\n{help}");
+        assert!(!is_ungrouped, "`{name}` is in no group:\n{help}");
     }
 }
 

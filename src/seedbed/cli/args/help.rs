@@ -53,6 +53,8 @@ const SEE: &str = "Each command has a `--help` with examples. The manual is in s
                    repository, and docs/README.md lists its pages.";
 
 const CONFIGURATION: Group = ("What to test", &["property", "set"]);
+const REPORTS: Group = ("Output", &["out", "json"]);
+const THREADS: Group = ("Threads", &["jobs"]);
 
 const PAGES: [Page; 20] = [
     Page {
@@ -62,8 +64,8 @@ const PAGES: [Page; 20] = [
             ("new token", "a protocol, written as a state machine"),
             ("new host --library", "a host for a sans-IO library"),
         ],
-        see: "In seedbed's manual, docs/existing-code.md says which template fits your code.",
-        groups: &[],
+        see: "In seedbed's manual, docs/existing-code.md says which guide fits your code.",
+        groups: &[("Templates", &["service", "cluster", "library"])],
     },
     Page {
         command: "test",
@@ -155,7 +157,7 @@ const PAGES: [Page; 20] = [
         ],
         see: "`check` and `simulate` take the names that this command prints. In seedbed's manual, \
               see docs/cli.md.",
-        groups: &[],
+        groups: &[("Output", &["verbose", "json"])],
     },
     Page {
         command: "check",
@@ -220,7 +222,10 @@ const PAGES: [Page; 20] = [
             ("workload bank --count 200 --seed 7", "200 transfers and reads"),
         ],
         see: "In seedbed's manual, docs/databases.md shows how to record the history for `judge`.",
-        groups: &[],
+        groups: &[
+            ("The operations", &["count", "seed", "keys", "writes-per-key", "max-steps"]),
+            ("Output", &["json"]),
+        ],
     },
     Page {
         command: "replay",
@@ -246,8 +251,8 @@ const PAGES: [Page; 20] = [
             ("shrink bug.json --html bug.html", "also write it as a page"),
             ("shrink bug.json --max-transitions 0", "don't search for a shortest run"),
         ],
-        see: "`replay` lists the smaller run. In seedbed's manual, see docs/regressions.md, and \
-              docs/cli-options.md for details of the limits.",
+        see: "`replay` lists the smaller run. In seedbed's manual, see docs/cli-options.md for \
+              details of the limits.",
         groups: &[
             ("Output", &["out", "html", "json"]),
             ("Limits", &["seeds", "max-steps", "max-transitions", "jobs"]),
@@ -275,7 +280,7 @@ const PAGES: [Page; 20] = [
             ("export bug.json --to svg --out bug.svg", "a diagram in a file"),
         ],
         see: "`replay` lists the steps of a trace. In seedbed's manual, see docs/cli.md.",
-        groups: &[],
+        groups: &[("Output", &["to", "out", "scale"])],
     },
     Page {
         command: "run",
@@ -288,7 +293,7 @@ const PAGES: [Page; 20] = [
               seedbed's manual, docs/cli.md lists the reports.",
         groups: &[
             ("What to test", &["seeds", "for", "cell-seeds", "thorough"]),
-            ("Output", &["out", "json"]),
+            REPORTS,
             ("Threads and machines", &["jobs", "shard"]),
         ],
     },
@@ -300,37 +305,34 @@ const PAGES: [Page; 20] = [
             ("merge shard-0-of-2.json shard-1-of-2.json", "the report of all seeds"),
         ],
         see: "In seedbed's manual, see docs/shards.md.",
-        groups: &[
-            ("Output", &["save", "out", "no-time", "quiet", "verbose", "json"]),
-            ("Threads", &["jobs"]),
-        ],
+        groups: &[("Output", &["save", "out", "no-time", "quiet", "verbose", "json"]), THREADS],
     },
     Page {
         command: "bugs",
         examples: &[("bugs", "all known bugs; writes reports/bugs.md")],
         see: "`run` also writes this report. In seedbed's manual, docs/cli.md lists the reports.",
-        groups: &[],
+        groups: &[("What to test", &["seeds"]), REPORTS, THREADS],
     },
     Page {
         command: "models",
         examples: &[("models", "all of these protocols; writes reports/models.md")],
         see: "`judge` checks the same models on a recorded history. In seedbed's manual, see \
               docs/consistency.md.",
-        groups: &[],
+        groups: &[REPORTS, THREADS],
     },
     Page {
         command: "cover",
         examples: &[("cover NAME --seeds 100", "what 100 seeds visit")],
         see: "`simulate` runs such seeds, and `check` explores the whole state space. In seedbed's \
               manual, docs/cli.md lists the reports.",
-        groups: &[],
+        groups: &[("What to test", &["seeds"]), REPORTS, THREADS],
     },
     Page {
         command: "reduce",
         examples: &[("reduce NAME", "what each reduction saves for one scenario")],
         see: "`check --reduce` selects a reduction. In seedbed's manual, see \
               docs/large-searches.md.",
-        groups: &[],
+        groups: &[REPORTS, THREADS],
     },
     Page {
         command: "completions",
