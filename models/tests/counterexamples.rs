@@ -56,6 +56,14 @@ fn every_command_writes_the_same_page_for_the_same_trace() {
 }
 
 #[test]
+fn the_trace_of_an_existing_test_gets_the_command_that_replays_it() {
+    let folder = temporary();
+    let trace = r#"{"share": null, "test_trace_version": 1}"#;
+    std::fs::write(folder.path().join("a.json"), trace).expect("it is written");
+    says(folder.path(), &["replay", "a.json"], 2, &["`cargo seedbed test`", "`--replay`"]);
+}
+
+#[test]
 fn a_page_that_can_not_be_written_gets_a_message() {
     let folder = temporary();
     let folder = folder.path();

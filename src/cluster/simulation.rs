@@ -293,9 +293,14 @@ impl Simulation {
                 let note = "the recorded schedule passes now, but this one does not";
                 notes.extend(saved.trace.processor.if_foreign().is_none().then(|| note.to_owned()));
             } else {
+                let finding = match saved.trace.processor.if_foreign() {
+                    None => format!("no longer occurs, not even under {schedules} other schedules"),
+                    Some(_) => format!(
+                        "{schedules} schedules don't show: they can miss a bug that is still there"
+                    ),
+                };
                 notes.push(format!(
-                    "the file records a violation of \"{property}\", which no longer occurs, not \
-                     even under {schedules} other schedules"
+                    "the file records a violation of \"{property}\", which {finding}"
                 ));
                 // A shrunk plan may have too few steps for a pass.
                 if self.test.has_evidence(&trace) {

@@ -214,6 +214,21 @@ fn a_replay_has_all_logs_and_the_variables_for_them() {
     package.expect(&[replay, ("SEEDBED_CORE", "c1@0")], false, "c1 is not up at");
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
+#[test]
+#[cfg_attr(target_os = "linux", ignore = "slow")]
+fn the_replay_of_another_processors_trace_does_not_say_that_its_bug_is_gone() {
+    let package = Package::new();
+    let message = package.find_bug(&[]);
+    let name = after(&message, "trace:");
+    let path = package.path(name);
+    let mut trace: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    let other = if cfg!(target_arch = "x86_64") { "arm64" } else { "x86-64" };
+    trace["trace"]["processor"] = other.into();
+    fs::write(&path, trace.to_string()).unwrap();
+    package.expect(&[("SEEDBED_REPLAY", name)], true, "they can miss a bug that is still there");
+}
+
 #[test]
 #[ignore = "needs gdb"]
 fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {

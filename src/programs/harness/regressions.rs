@@ -167,7 +167,8 @@ impl Display for Doubt {
                 f,
                 "it preempts a thread in code that is not found in this build. It passes under \
                  {schedules} schedules with similar instructions. If your fix has removed that \
-                 code, delete the trace; otherwise use the profile in which it was kept"
+                 code, the trace still guards against its return; otherwise use the profile in \
+                 which it was kept"
             ),
             Doubt::LostAim => f.write_str(
                 "it aims a fault at a system call that is spared, or no longer made. If your fix \

@@ -287,7 +287,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");
         let how = if cluster.front_end == FrontEnd::Builder { "a replay" } else { "`--full`" };
-        lines.push(format!("  {how} lists {omitted}, and the logs"));
+        lines.push(format!("  {how} lists {omitted}, more traffic, and the logs"));
     }
     lines
 }

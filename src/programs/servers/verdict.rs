@@ -28,8 +28,8 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
                     run.packets > 0 || run.calls.iter().any(|it| it.outcome() == Outcome::Failed);
                 if has_tried && run.calls.iter().all(|call| call.outcome() != Outcome::Ok) {
                     sentences.push(format!(
-                        "The nodes' date is {}: if a certificate or a token is not valid then, \
-                         set `date`",
+                        "A replay shows the requests and their answers. The nodes' date is {}: if \
+                         they use a certificate or a token that is not valid then, set `date`",
                         test.cluster.date
                     ));
                 }

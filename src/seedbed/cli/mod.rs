@@ -378,8 +378,17 @@ fn save(path: &Path, file: &Trace) -> Result<(), UsageError> {
 /// The scenario of a trace file.
 fn of_trace(catalogue: &[AnyScenario], file: &Trace) -> Result<AnyScenario, UsageError> {
     let scenario = named(catalogue, &file.scenario);
-    let scenario =
-        scenario.ok_or_else(|| UsageError(regressions::renamed(catalogue, &file.scenario)))?;
+    let scenario = scenario.ok_or_else(|| {
+        let of_package = file.test.as_ref().map(|owner| {
+            format!(
+                ". A test of the package `{}` has saved the trace, so you may need that package's \
+                 command line: `cargo run --features cli -- ARGUMENTS`",
+                owner.id.package
+            )
+        });
+        let unknown = regressions::renamed(catalogue, &file.scenario);
+        UsageError(unknown + &of_package.unwrap_or_default())
+    })?;
     let focused = scenario.as_checked_for(file).into_owned();
     focused.effective_settings(&file.settings)?;
     for warning in scenario.unknown_names(file) {

@@ -166,6 +166,11 @@ impl Source {
             }
             // The reader of version 1 says best what such a file lacks.
             None if value.get("params").is_some() => Ok(Source { version: Some(1), ..source }),
+            None if value.get("test_trace_version").is_some() => {
+                let reason = "it is the trace of an existing test: pass it to `cargo seedbed test` \
+                              or `seedbed stress` with `--replay`";
+                Err(BadTrace::Malformed { file: source.file, line: 1, reason: reason.to_owned() })
+            }
             version => Ok(Source { version, ..source }),
         }
     }

@@ -67,8 +67,8 @@ pub fn new(options: &New) -> Status {
     let seeds = if options.service { "200" } else { "2000" };
     let fill = |text: &str| {
         let text = text.replace("{seedbed}", &dependency).replace("{name}", name);
-        let paths = if options.service { "the path" } else { "both paths" };
-        let text = text.replace("{others}", &for_others(&origin, paths));
+        let places = if options.service { "its entry" } else { "both of its entries" };
+        let text = text.replace("{others}", &for_others(&origin, places));
         text.replace("{crate}", &name.replace('-', "_")).replace("{seeds}", seeds)
     };
     let (parts, contents): (&[_], _) = if options.service {
@@ -99,20 +99,25 @@ pub fn new(options: &New) -> Status {
     say!("next: cd {folder} && cargo test");
     if origin.is_local() {
         say!("only this machine can build it: Cargo.toml says what others and CI need");
+    } else if let Origin::Registry(version) = origin {
+        say!(
+            "Cargo.toml asks your registry for version {version} of seedbed. If the registry does \
+             not have it, replace `version` there by `git` or `path`"
+        );
     }
     Ok(0)
 }
 
-/// The comment in `Cargo.toml` on a dependency that only this machine can build. `paths` names the
-/// places that have it.
-fn for_others(origin: &Origin, paths: &str) -> String {
+/// The comment in `Cargo.toml` on a dependency that only this machine can build. `places` names
+/// the entries that have it.
+fn for_others(origin: &Origin, places: &str) -> String {
     if !origin.is_local() {
         return String::new();
     }
     let dependency = origin.for_others().map(|it| it.dependency());
     let dependency = dependency.as_deref().unwrap_or("git = \"ADDRESS\", rev = \"REVISION\"");
     format!(
-        "# Only this machine has this folder. For others and for CI, replace {paths} with\n\
+        "# Only this machine has this seedbed. For others and for CI, write in {places}:\n\
          # {dependency}\n"
     )
 }
