@@ -247,9 +247,11 @@ impl Simulation {
                 Source::Kept(path.to_owned()),
             ))),
             Replayed::TestsNothing => Err(format!(
-                "{} no longer tests anything: its last steps are not ok. Find its failure again, \
-                 or delete it",
-                path.display()
+                "{} no longer tests anything: its last steps are not ok. To see whether your \
+                 service still works, run the test with SEEDBED_REPLAY={}. If it does, find the \
+                 failure again, or delete the trace",
+                path.display(),
+                quoted_path(path)
             )),
             Replayed::Misfit(misfit) => Err(regressions::refusal(path, &misfit)),
         }

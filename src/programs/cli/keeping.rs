@@ -75,7 +75,7 @@ impl Keeping {
     /// Adds the field `kept` to a report, if the command line has `--keep`.
     pub fn add_json(&self, report: &mut Value) {
         report["kept"] = match self {
-            Keeping::Kept(Kept { path, share }) => json!({
+            Keeping::Kept(Kept { path, share, .. }) => json!({
                 "file": path.to_string_lossy(),
                 "failures": share.failures,
                 "schedules": share.schedules,

@@ -16,8 +16,8 @@ use crate::harness::test::Trace;
 use crate::harness::verdict::{Skip, Verdict};
 
 /// Why a trace without evidence is vacuous.
-const TESTS_NOTHING: &str = "its calls no longer succeed, so it tests nothing. If that is right, \
-                             delete the trace";
+const TESTS_NOTHING: &str = "its calls no longer succeed, so it tests nothing. Replay it to see \
+                             why. If these calls are meant to fail now, delete the trace";
 
 /// The regression traces of a test.
 pub struct Folder {

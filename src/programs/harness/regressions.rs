@@ -165,10 +165,10 @@ impl Display for Doubt {
         match self {
             Doubt::LostPreemption { schedules } => write!(
                 f,
-                "it preempts a thread in code that is not found in this build. It passes under \
-                 {schedules} schedules with similar instructions. If your fix has removed that \
-                 code, the trace still guards against its return; otherwise use the profile in \
-                 which it was kept"
+                "it preempts a thread in code that is not found in this build, or that does not \
+                 run. It passes under {schedules} schedules with similar instructions. If your fix \
+                 has removed that code, the trace still guards against its return; otherwise check \
+                 that your test gets there, and use the profile in which the trace was kept"
             ),
             Doubt::LostAim => f.write_str(
                 "it aims a fault at a system call that is spared, or no longer made. If your fix \
@@ -200,12 +200,19 @@ pub enum Replayed<T: Keep> {
 pub struct Kept {
     pub path: PathBuf,
     pub share: Share,
+    /// Whether the file has the run from before shrinking.
+    pub is_original: bool,
 }
 
 impl Kept {
     /// The lines of a report that say so. `quote` makes a path one word of a shell.
     pub fn lines(&self, quote: fn(&Path) -> String) -> Vec<String> {
-        vec![Label::Kept.line(&quote(&self.path)), Label::Continued.line(&self.share.to_string())]
+        let mut lines = vec![Label::Kept.line(&quote(&self.path))];
+        lines.push(Label::Continued.line(&self.share.to_string()));
+        lines.extend(self.is_original.then(|| {
+            Label::Continued.line("It has the run before shrinking, which fails more often.")
+        }));
+        lines
     }
 }
 
@@ -273,7 +280,7 @@ impl<T: Keep> Replayer<'_, T> {
             let original = Trace::record(self.test, self.programs, plan)?;
             let of_original = self.share(&original)?;
             if of_original.failures > share.failures {
-                return keep(&original, of_original);
+                return Ok(Kept { is_original: true, ..keep(&original, of_original)? });
             }
         }
         keep(shrunk, share)
@@ -283,6 +290,6 @@ impl<T: Keep> Replayer<'_, T> {
     pub fn keep_at(&self, trace: &Trace<T>, share: Share, path: PathBuf) -> Result<Kept, String> {
         let text = self.test.store(self.programs, trace, Some(share));
         write(&path, &(text.map_err(|error| unwritable(&path, &error))? + "\n"))?;
-        Ok(Kept { path, share })
+        Ok(Kept { path, share, is_original: false })
     }
 }

@@ -104,7 +104,7 @@ impl Examination<'_> {
     pub(super) fn keep(&self, failure: &mut Failure, share: Option<Share>) -> Result<(), String> {
         let share = share.map_or_else(|| self.replayer().share(&failure.trace), Ok)?;
         let path = traces::save(&self.simulation.case, &failure.trace, Some(share))?;
-        failure.kept = Some(Kept { path, share });
+        failure.kept = Some(Kept { path, share, is_original: false });
         Ok(())
     }
 }
