@@ -71,6 +71,20 @@ fn nightly_the_failure_of_every_timed_variant_keeps_its_clocks() {
     assert!(kept > untested.len(), "only {kept} variants fail on madsim, and not {untested:?}");
 }
 
+/// The leases of this scenario depend on its setting `scale`.
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
+#[test]
+fn a_trace_has_the_configuration_of_its_run() {
+    let folder = temporary();
+    run(
+        folder.path(),
+        "simulate quorum-lock/counts-copies --runner madsim --seed 59 --save a.json",
+    );
+    let (status, said) = run(folder.path(), "replay a.json");
+    assert!(status == Some(0) && said.contains("violates \"one believer\""), "{said}");
+    assert!(!said.contains("adapted"), "{said}");
+}
+
 /// Runs a command in a folder, and returns its exit status and all that it prints.
 fn run(folder: &Path, line: &str) -> (Option<i32>, String) {
     let words = Vec::from_iter(line.split(' '));

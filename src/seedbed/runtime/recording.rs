@@ -83,8 +83,27 @@ pub(crate) fn record(instance: &Arc<Instance>, seed: u64) -> RecordedRun {
         forms.push(Partitions::AsLosses);
     }
     let mut attempts = forms.into_iter().flat_map(|form| placements.map(|it| (form, it)));
-    let recorded = attempts.find_map(in_own_world);
+    let scale = instance.settings().scale;
+    let recorded = attempts.find_map(in_own_world).map(|run| in_ticks(&run, scale).unwrap_or(run));
     recorded.unwrap_or(RecordedRun { world: cluster.world, actions: cluster.log, violation })
+}
+
+/// A path with one tick for each unit, in a world with `scale` ticks for each. A scenario may
+/// derive its configuration from the scale, so a trace must have that of its run. `None` if the
+/// world has no clocks, or if the path has another verdict there.
+fn in_ticks(run: &RecordedRun, scale: u32) -> Option<RecordedRun> {
+    if !run.world.timed() {
+        return None;
+    }
+    let world = Arc::new(run.world.with_settings(run.world.settings().with(|it| it.scale = scale)));
+    let scaled = |action: &Transition| match action.kind {
+        TransitionKind::Tick(units) => Some(TransitionKind::Tick(units.checked_mul(scale)?).into()),
+        _ => Some(action.clone()),
+    };
+    let actions: Vec<Transition> = run.actions.iter().map(scaled).collect::<Option<_>>()?;
+    let found = replay_recorded(&world, &actions, run.violation.as_ref(), None).ok()?.violation;
+    let [found, wanted] = [&found, &run.violation].map(|it| it.as_ref().map(|it| &it.property));
+    (found == wanted).then(|| RecordedRun { world, actions, violation: run.violation.clone() })
 }
 
 /// The events of a run, with either its partitions or the losses that they have caused.
