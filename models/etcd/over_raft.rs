@@ -339,7 +339,8 @@ fn heartbeats() -> Scenario<Node> {
     let waits = |system: &System<'_, Node>| system.clients.iter().any(|it| it.open.is_some());
     scenario(Mutex::default())
         .named("etcd-over-raft/heartbeats")
-        .assumes(SERVED, &[NoLoss])
+        // A crash ends a client's watch, and these clients resend nothing.
+        .assumes(SERVED, &[NoLoss, NoCrash])
         .about("The leader's heartbeats do not postpone an expiry, so every Lock returns.")
         .small(|world| worlds::timed(world).nodes(3).calls(1))
         .rare_timers(0)
