@@ -92,8 +92,7 @@ impl Log {
         let crate::runtime::RecordedRun { world, actions, violation } =
             crate::runtime::record(instance, seed);
         let own = instance.settings();
-        let scale = world.settings().scale;
-        let is_own = !instance.eager && *world.settings() == own.with(|it| it.scale = scale);
+        let is_own = !instance.eager && world.settings() == own;
         let file = Log { property, ..Log::new(world, actions) }.file(scenario, seed);
         let from = format!("{}, runner madsim", file.from);
         Trace { from, violation, hosted: (!is_own).then(|| own.clone()), ..file }

@@ -90,11 +90,8 @@ pub(crate) fn record(instance: &Arc<Instance>, seed: u64) -> RecordedRun {
 
 /// A path with one tick for each unit, in a world with `scale` ticks for each. A scenario may
 /// derive its configuration from the scale, so a trace must have that of its run. `None` if the
-/// world has no clocks, or if the path has another verdict there.
+/// path has another verdict there.
 fn in_ticks(run: &RecordedRun, scale: u32) -> Option<RecordedRun> {
-    if !run.world.timed() {
-        return None;
-    }
     let world = Arc::new(run.world.with_settings(run.world.settings().with(|it| it.scale = scale)));
     let scaled = |action: &Transition| match action.kind {
         TransitionKind::Tick(units) => Some(TransitionKind::Tick(units.checked_mul(scale)?).into()),
