@@ -5,9 +5,10 @@
 //! behind. Only the leader tracks the time to live of leases, and it revokes them through the log.
 //! The recipes that run over a single [server] run unchanged [`Over`] this service.
 //!
-//! Guarantees: whatever a recipe guarantees over one server that never fails, it also guarantees
+//! Guarantees: each safety property that a recipe has over one server that never fails also holds
 //! here, under leader changes and member crashes. The scenarios show this for the mutex, for
-//! transactions and for a watch. Reads that bypass the log, and lease renewals, are in
+//! transactions and for a watch. After a lost message or a member's crash, a call may never return
+//! unless its client resends. Reads that bypass the log, and lease renewals, are in
 //! [`cluster`](super::cluster).
 //!
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
@@ -339,7 +340,7 @@ fn heartbeats() -> Scenario<Node> {
     let waits = |system: &System<'_, Node>| system.clients.iter().any(|it| it.open.is_some());
     scenario(Mutex::default())
         .named("etcd-over-raft/heartbeats")
-        // A crash ends a client's watch, and these clients resend nothing.
+        // A member that crashes forgets its requests and watches, and these clients resend nothing.
         .assumes(SERVED, &[NoLoss, NoCrash])
         .about("The leader's heartbeats do not postpone an expiry, so every Lock returns.")
         .small(|world| worlds::timed(world).nodes(3).calls(1))
