@@ -247,8 +247,8 @@ impl Simulation {
                 Source::Kept(path.to_owned()),
             ))),
             Replayed::TestsNothing => Err(format!(
-                "{} no longer tests anything: its last steps are not ok. To see whether your \
-                 service still works, run the test with SEEDBED_REPLAY={}. If it does, find the \
+                "{} no longer tests anything: its last steps are not ok. To see why, run the \
+                 test with SEEDBED_REPLAY={}. If these steps are meant to fail now, find the \
                  failure again, or delete the trace",
                 path.display(),
                 quoted_path(path)
