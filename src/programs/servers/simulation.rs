@@ -494,6 +494,21 @@ impl<'a> Simulation<'a> {
             return;
         }
         self.calm = self.calm.max(self.end_of_backoff().unwrap_or(0));
+        self.schedule_end_of_recovery();
+    }
+
+    /// Begins the recovery of a test without a final phase anew, after a late `undo`. In other
+    /// tests, [`Pending::FinalPhase`] postpones itself.
+    fn restart_recovery(&mut self) {
+        if matches!(self.phase, Phase::Ending { .. })
+            && !self.test.has_final_phase()
+            && self.test.revision >= Revision::LongFaults
+        {
+            self.schedule_end_of_recovery();
+        }
+    }
+
+    fn schedule_end_of_recovery(&mut self) {
         let recovered = self.now.max(self.calm) + self.recovery;
         if self.test.has_final_phase() {
             self.schedule(recovered, Pending::FinalPhase);

@@ -15,6 +15,7 @@ pub fn all() -> Vec<Trial> {
         an_undo_that_fails_hides_no_outage,
         the_recovery_waits_for_the_commands_of_faults,
         the_recovery_follows_a_late_undo,
+        a_late_undo_hides_no_outage_of_an_own_history,
         a_removed_member_may_stop_until_it_is_added,
         a_fault_may_be_a_clean_stop,
         a_server_may_not_die_of_sighup,
@@ -155,6 +156,27 @@ fn the_recovery_follows_a_late_undo() {
     let final_phase = events.find(|it| it["event"] == "final-phase").unwrap();
     let recovered = run["last_undo"].as_u64().unwrap() + 20_000_000;
     assert_eq!(final_phase["moment"]["time"], recovered);
+}
+
+/// Without the late `undo`, the run would end before the client has failed for a whole recovery.
+fn a_late_undo_hides_no_outage_of_an_own_history() {
+    let late = "sh -c \"echo >>tries; test $(wc -l <tries) -ge 46\"";
+    let own = "names = ['own']\ncommand = 'sh {here}/own.sh'\nown-history = true";
+    let fault = format!("name = 'maintenance'\ncommand = 'true'\nundo = '{late}'");
+    let store = store("kv");
+    let (servers, _) = store.split_once("[[client]]").unwrap();
+    let folder = with_file(&format!("{servers}[[client]]\n{own}\n[[fault]]\n{fault}"));
+    let client = r#"outcome=ok
+        while true; do
+            echo '{"type": "invoke", "process": 0, "f": "write", "key": "a", "value": "1"}'
+            sleep 0.01
+            echo '{"type": "'$outcome'", "process": 0}'
+            outcome=fail
+            sleep 1
+        done"#;
+    folder.write("own.sh", client);
+    let test = "test c.toml --seeds 0 --set recovery=20 --nemesis-interval 100 --max-steps 0";
+    folder.expect(test, 1, "serves calls");
 }
 
 /// The server s2 exits for as long as s1 does not answer.

@@ -161,6 +161,7 @@ impl Simulation<'_> {
     fn note_undo(&mut self, task: TaskId, machine: usize) {
         self.undos.settle(task, machine);
         self.run.last_undo = Some(self.now);
+        self.restart_recovery();
         let mut faults = self.cluster.tasks.faults.iter();
         let target = faults.find_map(|fault| fault.undo.iter().position(|undo| *undo == task));
         let Some(target) = target else { return };
