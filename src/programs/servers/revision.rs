@@ -21,7 +21,8 @@ pub enum Revision {
     /// colour codes.
     TimeSlices,
     /// A long fault prolongs the default recovery. The final calls include a `cas` and a `dequeue`,
-    /// and a death by SIGHUP is no clean stop.
+    /// and a death by SIGHUP is no clean stop. A late `undo` restarts the recovery even in a test
+    /// without a final phase.
     LongFaults,
 }
 

@@ -158,7 +158,8 @@ fn the_recovery_follows_a_late_undo() {
     assert_eq!(final_phase["moment"]["time"], recovered);
 }
 
-/// Without the late `undo`, the run would end before the client has failed for a whole recovery.
+/// The `undo` succeeds near the end of the recovery. Unless the recovery begins anew, the run ends
+/// too early to show the outage.
 fn a_late_undo_hides_no_outage_of_an_own_history() {
     let late = "sh -c \"echo >>tries; test $(wc -l <tries) -ge 46\"";
     let own = "names = ['own']\ncommand = 'sh {here}/own.sh'\nown-history = true";
