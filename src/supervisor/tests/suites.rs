@@ -2,8 +2,8 @@
 //! that does not pass as a node is run there too, and must fail there or be an expected difference.
 //!
 //! The suites come from Debian's `libpython3.11-testsuite` and `golang-go`. `suites/left-out.txt`
-//! has the tests that would leave the loopback device or change the host, and
-//! `suites/differences.txt` the expected differences.
+//! has the tests that would leave the loopback device or change the host, or whose result on Linux
+//! depends on how the kernel was built. `suites/differences.txt` has the expected differences.
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;
@@ -166,7 +166,12 @@ fn check(suites: impl Iterator<Item = Suite>) {
     }
     println!("{} tests pass as a node, and {} more on Linux", passed.len(), differences.len());
     let [new, gone] = [&differences - &expected, &expected - &differences];
-    assert!(new.is_empty() && gone.is_empty(), "new differences: {new:#?}\nno longer: {gone:#?}");
+    let [passing, failing] = [&gone & &passed, &gone - &passed];
+    assert!(
+        new.is_empty() && gone.is_empty(),
+        "new differences: {new:#?}\nlisted, but they pass as a node: {passing:#?}\n\
+         listed, but they do not pass on Linux either: {failing:#?}"
+    );
     assert!(passed.len() * 1000 >= (passed.len() + differences.len()) * 985);
 }
 
