@@ -25,6 +25,15 @@ pub struct Outage {
     pub was_served: bool,
 }
 
+/// The times from which the recovery of a run is counted.
+#[derive(Clone, Copy)]
+pub struct Start {
+    /// The end of the last fault, if the run has one.
+    pub end_of_faults: Option<Time>,
+    /// The end of the last restart.
+    pub ready: Time,
+}
+
 /// The operations that a correct server never refuses.
 const PLAIN_OPERATIONS: [&str; 9] =
     ["read", "get", "write", "put", "add", "append", "enqueue", "drain", "generate"];
@@ -64,16 +73,16 @@ fn groups_of_own_calls<'a>(run: &'a Run, clients: &[usize]) -> BTreeMap<Group<'a
 /// The index of the last of the `calls` of a `group`, if the last ones show that it is no longer
 /// served. That takes a final call after the recovery, or failures for as long as the recovery
 /// lasts. Without a fault, there is nothing to recover from. After a slow restart, the recovery
-/// begins when the servers are `ready`.
+/// begins when the servers are ready.
 fn last_own_failure(
     cluster: &Cluster,
     run: &Run,
-    ready: Time,
+    Start { end_of_faults, ready }: Start,
     (group, calls): (&Group<'_>, &Vec<usize>),
 ) -> Option<usize> {
     let own = || calls.iter().map(|index| (*index, &run.calls[*index]));
     let served = own().rfind(|(_, call)| call.outcome() == Outcome::Ok).map(|(index, _)| index);
-    let (calm, allowed) = run.end_of_faults().map_or((0, 0), |end| (end, cluster.recovery));
+    let (calm, allowed) = end_of_faults.map_or((0, 0), |end| (end, cluster.recovery));
     // A quick restart is part of the recovery.
     let calm = if ready > calm + allowed / 2 { ready } else { calm };
     // After a fault, a client without timeouts may wait on a connection that is gone.
@@ -108,17 +117,17 @@ fn may_be_refused(run: &Run, call: &Call) -> bool {
 }
 
 /// The clients that are not served at the end of a run. `is_excused` says whether a client's server
-/// is down for good, and `ready` when the last restart has ended.
+/// is down for good.
 pub fn outages(
     cluster: &Cluster,
     run: &Run,
-    ready: Time,
+    start: Start,
     is_excused: &dyn Fn(usize) -> bool,
 ) -> Vec<Outage> {
     let has_history = |it: &usize| matches!(cluster.nodes[*it].role, Role::ClientWithHistory);
     let of_own = cluster.clients().filter(|client| has_history(client) && !is_excused(*client));
     let groups = groups_of_own_calls(run, &Vec::from_iter(of_own));
-    let of_own = groups.iter().filter_map(|group| last_own_failure(cluster, run, ready, group));
+    let of_own = groups.iter().filter_map(|group| last_own_failure(cluster, run, start, group));
     let outage = |index: usize| {
         let last = &run.calls[index];
         let is_like = |call: &Call| call.function() == last.function() || has_history(&call.client);

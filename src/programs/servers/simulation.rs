@@ -554,12 +554,20 @@ impl<'a> Simulation<'a> {
             && !self.plan.is_cut
             && self.killed_nodes().len() <= self.cluster.may_stay_down;
         let is_excused = |client| self.is_excused(client);
-        let [outages, with_slow_restarts] =
-            [self.end_of_restarts, 0].map(|ready| match is_checked {
-                true => recovery::outages(self.cluster, &self.run, ready, &is_excused),
-                false => Vec::new(),
-            });
-        let early = with_slow_restarts.first().filter(|_| outages.is_empty());
+        let actual = recovery::Start {
+            end_of_faults: self.run.end_of_faults(),
+            ready: self.end_of_restarts,
+        };
+        // A client with its own history knows neither of a slow restart nor of a late `undo`.
+        let mut assumed = recovery::Start { ready: 0, ..actual };
+        if self.test.revision >= Revision::LongFaults {
+            assumed.end_of_faults = self.run.end_of_faults_without_undos().or(actual.end_of_faults);
+        }
+        let [outages, assumed_outages] = [actual, assumed].map(|start| match is_checked {
+            true => recovery::outages(self.cluster, &self.run, start, &is_excused),
+            false => Vec::new(),
+        });
+        let early = assumed_outages.first().filter(|_| outages.is_empty());
         self.run.impatient = early.map(|outage| self.run.calls[outage.call].client);
         let owed = self.undos.owed(!outages.is_empty()).filter(|_| !self.plan.is_cut);
         let machines = Vec::from_iter(owed.map(|undo| self.cluster.tasks.all[undo.0].node));

@@ -81,7 +81,11 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
     }
     if let Some(client) = run.impatient {
         let name = test.cluster.name_of(client);
-        let reason = format!("{name} gives up before a slow restart and the `recovery` are over");
+        let delay = match run.last_undo {
+            Some(_) => "a slow restart or a late `undo`",
+            None => "a slow restart",
+        };
+        let reason = format!("{name} gives up before {delay} and the `recovery` are over");
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     if let Some(machine) = run.not_undone {

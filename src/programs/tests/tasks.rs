@@ -16,6 +16,7 @@ pub fn all() -> Vec<Trial> {
         the_recovery_waits_for_the_commands_of_faults,
         the_recovery_follows_a_late_undo,
         a_late_undo_hides_no_outage_of_an_own_history,
+        a_client_that_gives_up_because_of_a_late_undo_does_not_pass,
         a_removed_member_may_stop_until_it_is_added,
         a_fault_may_be_a_clean_stop,
         a_server_may_not_die_of_sighup,
@@ -158,15 +159,24 @@ fn the_recovery_follows_a_late_undo() {
     assert_eq!(final_phase["moment"]["time"], recovered);
 }
 
-/// The `undo` succeeds near the end of the recovery. Unless the recovery begins anew, the run ends
-/// too early to show the outage.
-fn a_late_undo_hides_no_outage_of_an_own_history() {
-    let late = "sh -c \"echo >>tries; test $(wc -l <tries) -ge 46\"";
+/// A cluster whose `client` has its own history, and whose `undo` succeeds at this `attempt`.
+fn with_late_undo(attempt: usize, client: &str) -> Folder {
+    let late = format!("sh -c \"echo >>tries; test $(wc -l <tries) -ge {attempt}\"");
     let own = "names = ['own']\ncommand = 'sh {here}/own.sh'\nown-history = true";
     let fault = format!("name = 'maintenance'\ncommand = 'true'\nundo = '{late}'");
     let store = store("kv");
     let (servers, _) = store.split_once("[[client]]").unwrap();
     let folder = with_file(&format!("{servers}[[client]]\n{own}\n[[fault]]\n{fault}"));
+    folder.write("own.sh", client);
+    folder
+}
+
+const TEST_OF_LATE_UNDO: &str =
+    "test c.toml --seeds 0 --set recovery=20 --nemesis-interval 100 --max-steps 0";
+
+/// The `undo` succeeds near the end of the recovery. Unless the recovery begins anew, the run ends
+/// too early to show the outage.
+fn a_late_undo_hides_no_outage_of_an_own_history() {
     let client = r#"outcome=ok
         while true; do
             echo '{"type": "invoke", "process": 0, "f": "write", "key": "a", "value": "1"}'
@@ -175,9 +185,29 @@ fn a_late_undo_hides_no_outage_of_an_own_history() {
             outcome=fail
             sleep 1
         done"#;
-    folder.write("own.sh", client);
-    let test = "test c.toml --seeds 0 --set recovery=20 --nemesis-interval 100 --max-steps 0";
-    folder.expect(test, 1, "serves calls");
+    with_late_undo(46, client).expect(TEST_OF_LATE_UNDO, 1, "serves calls");
+}
+
+/// The client makes its final calls after the normal recovery, and exits.
+fn a_client_that_gives_up_because_of_a_late_undo_does_not_pass() {
+    for (attempt, final_write, status, text) in [
+        (1, "fail", 1, "serves calls"),
+        (15, "fail", 3, "gives up before a slow restart or a late `undo`"),
+        (15, "ok", 0, "holds"),
+    ] {
+        let client = format!(
+            r#"call() {{
+                echo '{{"type": "invoke", "process": 0, "key": "a", '"$1}}"
+                sleep 0.01
+                echo '{{"type": "'$2'", "process": 0, "value": "1"}}'
+            }}
+            call '"f": "write", "value": "1"' ok
+            sleep 25
+            call '"f": "read", "final": true' ok
+            call '"f": "write", "value": "1", "final": true' {final_write}"#
+        );
+        with_late_undo(attempt, &client).expect(TEST_OF_LATE_UNDO, status, text);
+    }
 }
 
 /// The server s2 exits for as long as s1 does not answer.
