@@ -120,6 +120,11 @@ fn emit(
 ) -> Result<(), Fault> {
     let [who, what, f, value, index, time, key, session, at, label, is_final] = fields.known;
     if let (None, None, None, [_, ..]) = (&who, &what, &f, &fields.other_names[..]) {
+        if fields.other_names.iter().all(|name| name.starts_with('\'')) {
+            let reason = "the names are in single quotes, as in a dictionary that Python prints. \
+                          Write JSON instead, with `json.dumps`";
+            return Err(faulty(line, reason));
+        }
         let names = shortened(&fields.other_names.join(" :"), 200).to_string();
         let advice = "if this map wraps the history, save only the list of its events";
         return Err(faulty(line, format!("the event has no :process, but :{names}; {advice}")));

@@ -44,6 +44,12 @@ fn a_wrapper_is_named_if_calls_could_be_lost() {
 }
 
 #[test]
+fn a_printed_dictionary_of_python_is_no_wrapper() {
+    Recording::of("{'process': 0, 'type': 'invoke', 'f': 'write', 'value': 'a'}")
+        .assert_says("register", &["refused", "single quotes", "!wraps"]);
+}
+
+#[test]
 fn a_call_with_a_list_of_objects_is_no_wrapper() {
     wrapped("{'op':'write','start':1,'end':2,'value':@}", RECORDS)
         .assert_says("register", &["1 call,"]);
