@@ -3,7 +3,7 @@
 use seedbed_support::interrupt::interrupted;
 
 use super::plan::Plan;
-use super::schedules::{Replayer, Reschedule};
+use super::schedules::{Replayer, Reschedule, aimed_faults};
 use super::show::Show;
 use super::store::Saved;
 use super::test::Trace;
@@ -126,6 +126,11 @@ impl<T: Show + Reschedule> Replay<T> {
                 Some(_) => "these schedules don't show: they can miss a bug that is still there",
             };
             notes.push(format!("the file records a violation of \"{property}\", which {finding}"));
+            if aimed_faults(&trace) < aimed_faults(old) {
+                let note = "a fault has not struck, because its system call was not made: the bug \
+                            may still be there";
+                notes.push(note.to_owned());
+            }
         }
         Ok(Replay { trace, notes, status: differs.into() })
     }

@@ -69,6 +69,11 @@ pub struct Search<T: Reschedule> {
     pub has_lost_aim: bool,
 }
 
+/// The number of aimed faults that have struck in `trace`.
+pub(super) fn aimed_faults<T: Reschedule>(trace: &Trace<T>) -> usize {
+    T::movable_parts(&mut trace.plan.clone()).1.len()
+}
+
 impl<T: Reschedule> Replayer<'_, T> {
     /// The plan under the schedule `number`. Schedule 0 is the plan's own, as far as the programs
     /// still have its preemption points.
@@ -174,9 +179,9 @@ impl<T: Reschedule> Replayer<'_, T> {
             None => (0, self.schedules_for_lost_points(&saved.plan)?),
         };
         let schedules = needed.max(least).max(for_lost.unwrap_or(0));
-        let aimed = |trace: &Trace<T>| T::movable_parts(&mut trace.plan.clone()).1.len();
-        let rank =
-            |trace: &Trace<T>| (trace.has_failed(), self.test.has_evidence(trace), aimed(trace));
+        let rank = |trace: &Trace<T>| {
+            (trace.has_failed(), self.test.has_evidence(trace), aimed_faults(trace))
+        };
         let mut best: Option<Trace<T>> = None;
         self.run(saved, 0..schedules + 1, &mut |trace| {
             let has_failed = trace.has_failed();
@@ -189,7 +194,7 @@ impl<T: Reschedule> Replayer<'_, T> {
         if interrupted() && !trace.has_failed() {
             trace.verdict = Verdict::incomplete("interrupted");
         }
-        let has_lost_aim = aimed(&trace) < aimed(saved);
+        let has_lost_aim = aimed_faults(&trace) < aimed_faults(saved);
         Ok(Search { trace, schedules, has_lost_preemption: for_lost.is_some(), has_lost_aim })
     }
 }

@@ -81,7 +81,8 @@ fn a_kept_bug_of_a_program_fails_its_test_until_it_is_fixed() {
     let folder = Folder::new();
     let file = keep_and_fix(&folder, &|it| program(it, "forgetful"), &|it| program(it, "none"));
     assert!(file.starts_with("reports/regressions/programs/g-set-"), "{file}");
-    folder.expect(&format!("replay {file} -- ./self node g-set none"), 1, "no longer occurs");
+    let replay = format!("replay {file} -- ./self node g-set none");
+    assert!(!folder.expect(&replay, 1, "no longer occurs").contains("has not struck"));
 }
 
 fn a_kept_bug_of_a_cluster_fails_its_test_until_it_is_fixed() {
@@ -121,6 +122,7 @@ fn a_kept_trace_is_replayed_or_the_report_says_why_not() {
     trace["plan"]["aims"] = json!({ "source": "listed", "faults": [aimed] });
     folder.write(file, &trace.to_string());
     folder.expect(&fixed, 0, "may miss its bug: it aims a fault at a system call");
+    folder.expect(&format!("replay {file} -- ./self node g-set none"), 1, "a fault has not struck");
     // This is a trace of `cargo seedbed test`.
     folder.write(file, r#"{"test_trace_version": 1}"#);
     folder.expect(&fixed, 0, "left to other tests: 1 regression trace");
