@@ -91,8 +91,8 @@ pub struct TestOptions {
     /// Lists every step of that trace, with all messages and all of standard error
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
-    /// For a cluster: changes a parameter of its file, one of its top-level keys such as
-    /// `recovery`, or the targets of faults, as in spared_nodes=[n1]. A program has only
+    /// For a cluster: changes a parameter of its file, a key of its `[faults]` as in
+    /// spared_nodes=[n1], or a few other keys such as `recovery`. A program has only
     /// `spared-points`
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
