@@ -103,6 +103,7 @@ fn a_condition_may_panic_with_budgets_that_its_run_does_not_have() {
 }
 
 #[test]
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
 fn a_condition_sees_each_fault_of_a_run_on_madsim_and_no_other() {
     let is_calm = |it: &System<'_, Replica>| it.left == it.instance.params.faults;
     let plain = lossy(Sends::Repeatedly).losses(0).deployable();
