@@ -127,8 +127,8 @@ impl<T: Show + Reschedule> Replay<T> {
             };
             notes.push(format!("the file records a violation of \"{property}\", which {finding}"));
             if aimed_faults(&trace) < aimed_faults(old) {
-                let note = "a fault has not struck, because its system call was not made: the bug \
-                            may still be there";
+                let note = "a fault has not struck, because its crash point is spared or no \
+                            longer reached: run the whole test too";
                 notes.push(note.to_owned());
             }
         }
