@@ -34,9 +34,10 @@ impl Reschedule for Test {
     }
 
     /// A call must have succeeded, and after faults a final one. A plan without calls needs none.
-    /// An invariant needs a published value.
+    /// An invariant needs a published value, and no client may have given up too early.
     fn has_evidence(&self, Trace { plan, run, verdict, .. }: &Trace) -> bool {
-        if !self.invariants.is_empty() && run.publications().next().is_none() {
+        let lacks_value = !self.invariants.is_empty() && run.publications().next().is_none();
+        if lacks_value || run.impatient.is_some() {
             return false;
         } else if self.cluster.has_own_histories() && *verdict == Verdict::Holds {
             // Such clients need not mark any call as final.

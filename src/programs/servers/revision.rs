@@ -22,7 +22,8 @@ pub enum Revision {
     TimeSlices,
     /// A long fault prolongs the default recovery. The final calls include a `cas` and a `dequeue`,
     /// and a death by SIGHUP is no clean stop. A late `undo` restarts the recovery even in a test
-    /// without a final phase, and a client that gives up because of it makes the run vacuous.
+    /// without a final phase, and a run is vacuous if a client gives up because a fault's commands
+    /// outlast the load.
     LongFaults,
 }
 

@@ -180,7 +180,7 @@ pub struct Run {
     /// The first client with its own history that had not exited when the run ended.
     pub unfinished: Option<usize>,
     /// A client with its own history whose last calls fail, but perhaps only because a server has
-    /// been slow to restart, or an `undo` has succeeded late.
+    /// been slow to restart, or the commands of a fault have outlasted the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impatient: Option<usize>,
     /// For each client that has given up its final calls, the index of its last call. A client is
@@ -465,15 +465,9 @@ impl Run {
 
     /// The time at which the last fault has ended, been undone, or killed a node for good.
     pub fn end_of_faults(&self) -> Option<Time> {
-        self.end_of_faults_without_undos().max(self.last_undo)
-    }
-
-    /// The time at which the last fault has ended, or killed a node for good. The `undo` of a fault
-    /// only begins at that fault's end.
-    pub(super) fn end_of_faults_without_undos(&self) -> Option<Time> {
         let is_end = |timed: &&TimedEvent| matches!(timed.event, Event::FaultEnds(_));
         let end = self.events.iter().rfind(is_end).map(|end| end.timestamp.time);
-        end.max(self.killed_for_good().into_values().max())
+        end.max(self.last_undo).max(self.killed_for_good().into_values().max())
     }
 
     /// The sentences on what may have kept the calls of this run from succeeding.

@@ -558,10 +558,12 @@ impl<'a> Simulation<'a> {
             end_of_faults: self.run.end_of_faults(),
             ready: self.end_of_restarts,
         };
-        // A client with its own history knows neither of a slow restart nor of a late `undo`.
+        // A client with its own history knows neither of a slow restart, nor of a fault whose
+        // `command` or `undo` outlasts the load.
         let mut assumed = recovery::Start { ready: 0, ..actual };
         if self.test.revision >= Revision::LongFaults {
-            assumed.end_of_faults = self.run.end_of_faults_without_undos().or(actual.end_of_faults);
+            let end_of_load = self.run.origin + self.plan.duration;
+            assumed.end_of_faults = actual.end_of_faults.map(|end| end.min(end_of_load));
         }
         let [outages, assumed_outages] = [actual, assumed].map(|start| match is_checked {
             true => recovery::outages(self.cluster, &self.run, start, &is_excused),

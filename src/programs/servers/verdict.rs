@@ -81,9 +81,9 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
     }
     if let Some(client) = run.impatient {
         let name = test.cluster.name_of(client);
-        let delay = match run.last_undo {
-            Some(_) => "a slow restart or a late `undo`",
-            None => "a slow restart",
+        let delay = match test.cluster.tasks.faults.is_empty() {
+            true => "a slow restart",
+            false => "a slow restart or the commands of a fault",
         };
         let reason = format!("{name} gives up before {delay} and the `recovery` are over");
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));

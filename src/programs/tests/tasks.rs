@@ -16,7 +16,7 @@ pub fn all() -> Vec<Trial> {
         the_recovery_waits_for_the_commands_of_faults,
         the_recovery_follows_a_late_undo,
         a_late_undo_hides_no_outage_of_an_own_history,
-        a_client_that_gives_up_because_of_a_late_undo_does_not_pass,
+        a_client_that_gives_up_because_of_a_slow_fault_does_not_pass,
         a_removed_member_may_stop_until_it_is_added,
         a_fault_may_be_a_clean_stop,
         a_server_may_not_die_of_sighup,
@@ -188,26 +188,37 @@ fn a_late_undo_hides_no_outage_of_an_own_history() {
     with_late_undo(46, client).expect(TEST_OF_LATE_UNDO, 1, "serves calls");
 }
 
-/// The client makes its final calls after the normal recovery, and exits.
-fn a_client_that_gives_up_because_of_a_late_undo_does_not_pass() {
-    for (attempt, final_write, status, text) in [
-        (1, "fail", 1, "serves calls"),
-        (15, "fail", 3, "gives up before a slow restart or a late `undo`"),
-        (15, "ok", 0, "holds"),
-    ] {
-        let client = format!(
-            r#"call() {{
-                echo '{{"type": "invoke", "process": 0, "key": "a", '"$1}}"
-                sleep 0.01
-                echo '{{"type": "'$2'", "process": 0, "value": "1"}}'
-            }}
-            call '"f": "write", "value": "1"' ok
-            sleep 25
-            call '"f": "read", "final": true' ok
-            call '"f": "write", "value": "1", "final": true' {final_write}"#
-        );
-        with_late_undo(attempt, &client).expect(TEST_OF_LATE_UNDO, status, text);
-    }
+/// A client that makes its final calls after the normal recovery, and exits.
+fn punctual_client(outcome_of_final_write: &str) -> String {
+    format!(
+        r#"call() {{
+            echo '{{"type": "invoke", "process": 0, "key": "a", '"$1}}"
+            sleep 0.01
+            echo '{{"type": "'$2'", "process": 0, "value": "1"}}'
+        }}
+        call '"f": "write", "value": "1"' ok
+        sleep 25
+        call '"f": "read", "final": true' ok
+        call '"f": "write", "value": "1", "final": true' {outcome_of_final_write}"#
+    )
+}
+
+fn a_client_that_gives_up_because_of_a_slow_fault_does_not_pass() {
+    let [failing, served] = ["fail", "ok"].map(punctual_client);
+    let gives_up = "gives up before a slow restart or the commands of a fault";
+    with_late_undo(15, &served).expect(TEST_OF_LATE_UNDO, 0, "no violation");
+    with_late_undo(15, &failing).expect(TEST_OF_LATE_UNDO, 3, gives_up);
+
+    let folder = with_late_undo(1, &failing);
+    let prompt = folder.read("c.toml");
+    let slow = prompt.replace("command = 'true'", "command = 'sleep 15'");
+    folder.write("c.toml", &slow);
+    folder.expect(TEST_OF_LATE_UNDO, 3, gives_up);
+
+    folder.write("c.toml", &prompt);
+    folder.expect(&format!("{TEST_OF_LATE_UNDO} --keep"), 1, "serves calls");
+    folder.write("c.toml", &slow);
+    folder.expect(TEST_OF_LATE_UNDO, 3, "tests nothing");
 }
 
 /// The server s2 exits for as long as s1 does not answer.
