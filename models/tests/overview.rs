@@ -35,6 +35,8 @@ fn lines(text: &str) -> Vec<String> {
 /// Asserts that every line fits, except commands to copy.
 fn assert_fits(text: &str, columns: usize) {
     for line in text.lines().filter(|line| !line.contains(env!("CARGO_BIN_EXE_seedbed"))) {
+        // The usage line of the help is never wrapped, and has the name of the program's file.
+        let line = line.replacen("Usage: seedbed.exe", "Usage: seedbed", 1);
         assert!(line.chars().count() <= columns, "wider than {columns} columns: {line}");
     }
 }
