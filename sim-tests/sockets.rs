@@ -90,7 +90,7 @@ fn a_build_with_other_types_is_told_apart() {
 }
 
 /// What a counter of the first release saved: ten calls, which were named `p0#0` to `p1#4`.
-const FIRST_RELEASE: &[u8] = include_bytes!("../src/seedbed/runtime/first_release.disk");
+const FIRST_RELEASE: &[u8] = include_bytes!("../src/runtime/first_release.disk");
 
 #[test]
 #[ignore = "slow"]

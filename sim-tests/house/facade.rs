@@ -11,15 +11,16 @@ const FROZEN: [&str; 8] =
 /// The released fields that have such a type.
 const FROZEN_FIELDS: [&str; 2] = ["params", "prefix"];
 
-const ENGINES: [&str; 8] = [
+const ENGINES: [&str; 9] = [
     "src/engine/world",
     "src/engine/machines",
     "src/engine/check",
     "src/engine/simulate",
-    "src/seedbed/trace",
+    "src/traces",
+    "src/pages",
     "src/seedbed/run",
-    "src/seedbed/runtime",
-    "src/seedbed/stateright",
+    "src/runtime",
+    "src/stateright",
 ];
 
 /// The released fields and trait methods that can't leave the file of their type.
@@ -36,14 +37,14 @@ const EXCEPTIONS: [(&str, &[&str]); 8] = [
     // `Run::violation`.
     ("simulate/run.rs", &["released"]),
     // The type of actions that `WorldModel` has for stateright.
-    ("stateright/mod.rs", &["Action", "released"]),
+    ("stateright/lib.rs", &["Action"]),
 ];
 
 /// The enums that have a variant with the name of a frozen type, and the files that define them.
 const NAMESAKES: [(&str, &str, &str); 4] = [
     ("Topic", "Faults", "state/topic.rs"),
     ("Stream", "Faults", "simulate/streams.rs"),
-    ("BadTrace", "Params", "trace/file.rs"),
+    ("BadTrace", "Params", "traces/file.rs"),
     ("Unsupported", "Params", "run/mod.rs"),
 ];
 

@@ -1,11 +1,16 @@
-//! The unit tests of `seedbed` and `seedbed-engine`, which stand beside the code that they test.
+//! The unit tests of `seedbed`, of its engine and of the packages between them, which stand beside
+//! the code that they test.
 //!
-//! Both packages are compiled here as one crate, with debug assertions. So the tests of the engines
-//! can build scenarios, and their searches also test what the packed encodings assert.
+//! These packages are compiled here as one crate, with debug assertions. So the tests of the
+//! engines can build scenarios, and their searches also test what the packed encodings assert.
 
 #![allow(dead_code, missing_docs, unused_imports, reason = "the packages' own builds find these")]
 
 extern crate self as seedbed_engine;
+extern crate self as seedbed_pages;
+pub extern crate self as seedbed_runtime;
+pub extern crate self as seedbed_stateright;
+extern crate self as seedbed_traces;
 
 #[path = "../../src/engine/check/mod.rs"]
 pub mod check;
@@ -23,16 +28,28 @@ pub mod world;
 #[path = "../../src/engine/released/mod.rs"]
 mod released_by_engine;
 
-/// Both packages have a module of this name.
+/// The engine and `seedbed` both have a module of this name.
 pub mod released {
     pub use crate::released_by_engine::*;
     pub(crate) use crate::seedbed::released::*;
 }
 
+#[path = "../../src/pages/lib.rs"]
+mod pages;
+#[path = "../../src/runtime/lib.rs"]
+pub mod runtime;
 #[path = "../../src/seedbed/lib.rs"]
 mod seedbed;
+#[path = "../../src/stateright/lib.rs"]
+pub mod stateright;
+#[path = "../../src/traces/lib.rs"]
+mod traces;
 
-pub use seedbed::*;
+// The paths of each package begin at this crate's root.
+pub use self::pages::*;
+pub use self::seedbed::*;
+use self::stateright::{WorldModel, gate, violation_text};
+pub use self::traces::*;
 
 /// Stands for the tests of `runtime::tests`, which compile only with madsim.
 #[cfg(not(madsim))]

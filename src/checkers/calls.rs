@@ -4,7 +4,7 @@
 use std::sync::OnceLock;
 use std::time::Instant;
 
-use seedbed_histories::history::import::Import;
+use seedbed_formats::import::Import;
 use seedbed_histories::history::{Clock, History, Mark};
 use seedbed_histories::object::Object;
 use seedbed_support::memory_limit;

@@ -1,5 +1,4 @@
-//! Histories of calls, the sequential objects that they are calls on, and the readers and writers
-//! of their file formats.
+//! Histories of calls, and the sequential objects that they are calls on.
 //!
 //! This package is internal to seedbed, and has no stable interface. Use `seedbed-judge`, which
 //! re-exports it.
@@ -9,4 +8,5 @@ pub mod history;
 pub mod object;
 #[doc(hidden)]
 pub mod subset_sums;
-mod value;
+#[doc(hidden)]
+pub mod value;

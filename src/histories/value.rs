@@ -84,7 +84,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// Whether a text is an integer of any size, without a leading zero.
-pub(crate) fn is_integer(text: &str) -> bool {
+pub fn is_integer(text: &str) -> bool {
     let digits = text.strip_prefix('-').unwrap_or(text);
     digits.starts_with(|first| matches!(first, '1'..='9'))
         && digits.bytes().all(|digit| digit.is_ascii_digit())

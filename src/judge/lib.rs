@@ -67,6 +67,7 @@
 //! | [`report`] | SVG drawings, HTML timelines and summaries |
 //! | [`workload`] | random operations for testing a database |
 
+pub mod history;
 pub mod recorded;
 pub mod workload;
 
@@ -78,7 +79,7 @@ pub use seedbed_checkers::{
 #[doc(hidden)]
 pub use seedbed_checkers::{memory, reason, search, subject};
 #[doc(inline)]
-pub use seedbed_histories::{history, object};
+pub use seedbed_histories::object;
 #[doc(hidden)]
 pub use seedbed_support::{delta, files, limit, memory_usage, plural, spelling};
 

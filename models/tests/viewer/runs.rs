@@ -1,4 +1,4 @@
-//! Synthetic runs for the trace viewer, in the form that `src/seedbed/trace/viewer/trace.d.ts`
+//! Synthetic runs for the trace viewer, in the form that `src/pages/viewer/trace.d.ts`
 //! describes.
 //!
 //! They have what no small scenario has: thousands of steps, dozens of nodes, no step at all, or

@@ -5,9 +5,9 @@ use std::hash::BuildHasherDefault;
 use std::ops::Range;
 use std::path::PathBuf;
 
+use seedbed_formats::edn::{Form, emit_str};
+use seedbed_formats::files::InventedClients;
 use seedbed_histories::history::Outcome;
-use seedbed_histories::history::edn::{Form, emit_str};
-use seedbed_histories::history::files::InventedClients;
 use seedbed_support::interner::{Interner, Mix};
 
 pub(super) type Map<K, V> = HashMap<K, V, BuildHasherDefault<Mix>>;

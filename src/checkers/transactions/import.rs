@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_formats::edn::{Form, emit_str};
+use seedbed_formats::event::{Event, Kind, Process};
+use seedbed_formats::files::{Files, ImportError, Source};
+use seedbed_formats::import::{MOST_CALLS, Unnumbered};
+use seedbed_formats::operations::SkippedEvents;
+use seedbed_formats::text::{Fault, faulty, is_comment, unreadable};
+use seedbed_formats::times::Times;
 use seedbed_histories::history::Outcome;
-use seedbed_histories::history::edn::{Form, emit_str};
-use seedbed_histories::history::event::{Event, Kind, Process};
-use seedbed_histories::history::files::{Files, ImportError, Source};
-use seedbed_histories::history::import::{MOST_CALLS, Unnumbered};
-use seedbed_histories::history::operations::SkippedEvents;
-use seedbed_histories::history::text::{Fault, faulty, is_comment, unreadable};
-use seedbed_histories::history::times::Times;
 
 use super::history::{History, Keys, Map, Step, Transaction};
 use super::sessions::Sessions;

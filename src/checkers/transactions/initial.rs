@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_formats::edn::{self, Form};
 use seedbed_histories::history::Outcome;
-use seedbed_histories::history::edn::{self, Form};
 
 use super::history::{History, Step};
 

@@ -4,7 +4,7 @@
 //! a search is hard, the other levels get their turn before that search gets more steps. A
 //! violation is explained by the weakest violated level, because its anomaly is the simplest.
 
-use seedbed_histories::history::files::ImportError;
+use seedbed_formats::files::ImportError;
 use seedbed_support::memory_limit;
 
 use super::ambiguity::{Ambiguity, TRIAL_COST};

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::ops::Range;
 
-use seedbed_histories::history::Outcome;
-use seedbed_histories::history::edn::{self, Form};
-use seedbed_histories::history::json_objects::not_parsed;
-use seedbed_histories::history::text::{
+use seedbed_formats::edn::{self, Form};
+use seedbed_formats::json_objects::not_parsed;
+use seedbed_formats::text::{
     Fault, LineReader, faulty, is_comment, skip_leading_comments, unreadable,
 };
+use seedbed_histories::history::Outcome;
 use seedbed_support::sorting::SortByInteger;
 use serde::Deserialize;
 

@@ -1,7 +1,7 @@
 //! The index from a key and a value to their write.
 
+use seedbed_formats::files::ImportError;
 use seedbed_histories::history::Outcome;
-use seedbed_histories::history::files::ImportError;
 
 use super::groups::Groups;
 use super::history::{History, Step};

@@ -1,56 +1,7 @@
-//! Histories of concurrent calls: the process, operation, response and time interval of each call.
-//!
-//! A checker sees nothing but the history. Each call has an interval from its invocation to its
-//! response. One call precedes another in *real-time order* if it returned before the other was
-//! invoked; calls whose intervals overlap are concurrent (Herlihy and Wing, TOPLAS 1990). Times are
-//! logical: they order events and measure no duration. An invocation and a response at the same
-//! time count as concurrent.
-//!
-//! A failed call did not take effect, so it is not among the calls of the history. A call with an
-//! unknown outcome stays pending: it may take effect at any time after its invocation, or never.
+//! A history of calls, and its recorder. `seedbed_judge::history` explains the terms.
 
-mod accounts;
-mod batches;
-#[doc(hidden)]
-pub mod checked_accounts;
 mod clock;
-mod collections;
-pub mod edn;
-pub mod event;
-pub mod export;
-mod field_names;
-pub mod files;
-mod fractions;
-#[doc(hidden)]
-pub mod ids;
-pub mod import;
-mod iso_time;
-pub mod jepsen_edn;
-pub mod jepsen_log;
-pub mod json_lines;
-#[doc(hidden)]
-pub mod json_objects;
-mod json_outline;
 pub mod label;
-mod locks;
-mod log;
-mod log_fields;
-#[doc(hidden)]
-pub mod long_integers;
-mod memcached;
-#[doc(hidden)]
-pub mod operations;
-mod other_fields;
-mod processes;
-pub mod records;
-mod revisions;
-pub mod text;
-#[doc(hidden)]
-pub mod times;
-mod unread_fields;
-mod vocabulary;
-mod watch;
-mod wrapper;
 
 use seedbed_support::sorting::SortByInteger;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,8 +11,8 @@ use serde::Serialize;
 use thiserror::Error;
 
 pub use crate::call::{Call, Outcome};
+pub use crate::value::Value;
 pub use clock::Clock;
-pub use event::Value;
 pub use label::{Mark, Sync, SyncKind, SystemEvent};
 
 /// A history: calls in order of invocation, where each process has one pending call at a time.
@@ -156,6 +107,20 @@ impl<Op, Ret> History<Op, Ret> {
     pub fn measured(mut self, clock: Clock) -> Self {
         self.clock = Some(clock);
         self
+    }
+
+    /// Adds the clock of a history of which this one is a part.
+    #[doc(hidden)]
+    pub fn measured_as_part(self, whole: &Clock) -> Self {
+        let own = whole.restricted_to(self.moments());
+        self.measured(own)
+    }
+
+    /// The calls and the failed calls, for an importer that completes their operations. It must
+    /// not change their processes or times.
+    #[doc(hidden)]
+    pub fn calls_mut(&mut self) -> [&mut [Call<Op, Ret>]; 2] {
+        [&mut self.calls, &mut self.failed]
     }
 
     /// The logical times of all events.
@@ -283,6 +248,13 @@ impl<Op, Ret> Recorder<Op, Ret> {
     pub fn open(&self, process: u32) -> Result<&Call<Op, Ret>, HistoryError> {
         let index = self.open.get(&process).ok_or(HistoryError::ReturnWithoutCall(process))?;
         Ok(&self.calls[*index])
+    }
+
+    /// The operation of a process's pending call, for an importer that completes it.
+    #[doc(hidden)]
+    pub fn open_operation(&mut self, process: u32) -> Option<&mut Op> {
+        let index = self.open.get(&process)?;
+        Some(&mut self.calls[*index].op)
     }
 
     /// Records that the pending call of a process returns, with its response if that is known.

@@ -59,7 +59,8 @@ impl Object for Counter {
 type Calls<'a> = [&'a Call<Op, Option<i64>>];
 
 /// The first read that is not within its bounds.
-pub(crate) fn out_of_bounds(calls: &Calls<'_>) -> Option<Shortcut> {
+#[doc(hidden)]
+pub fn out_of_bounds(calls: &Calls<'_>) -> Option<Shortcut> {
     let events = super::events(calls);
     // The sums of what raises the counter and of what lowers it, as far as it is invoked, and
     // as far as it has returned.

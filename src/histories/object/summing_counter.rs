@@ -31,7 +31,8 @@ pub struct Op {
 type Calls<'a> = [&'a Call<Op, Option<i64>>];
 
 /// Converts `calls` to calls on a counter whose adds return nothing.
-pub(crate) fn plain_calls(calls: &Calls<'_>) -> Vec<Call<counter::Op, Option<i64>>> {
+#[doc(hidden)]
+pub fn plain_calls(calls: &Calls<'_>) -> Vec<Call<counter::Op, Option<i64>>> {
     let plain = |call: &&Call<Op, Option<i64>>| {
         let ret = call.ret.map(|sum| sum.filter(|_| !call.op.returns_sum));
         call.with(call.op.plain, ret)

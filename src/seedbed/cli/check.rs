@@ -252,8 +252,11 @@ fn one(
     let mut kept = None;
     if let Some(file) = from {
         // The command selects the settings and the property.
-        let file =
-            Trace { property: None, settings: settings.clone(), hosted: None, ..file.clone() };
+        let file = file.clone().with(|it| {
+            it.property = None;
+            it.settings = settings.clone();
+            it.hosted = None;
+        });
         let run = scenario.read(&file)?;
         steps = Some(run.file(&file).trace);
         kept = Some(run.kept);

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use seedbed_support::plural::counted;
+use seedbed_traces::resemblance::Kept;
 use serde_json::json;
 
 use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::run::{Agreement, Description, Runner};
 use crate::scenario::AnyScenario;
 use crate::trace::listing::{Listing, Selection};
-use crate::trace::resemblance::Kept;
 use crate::trace::{Trace, svg};
 use crate::world::verify::Violation;
 use crate::world::{Clocks, Goal, Settings};

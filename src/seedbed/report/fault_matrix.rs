@@ -16,7 +16,7 @@ use crate::scenario::AnyScenario;
 use crate::simulate::{self, Run};
 use crate::trace::ending::words_with_ending;
 use crate::trace::shrink::{self, ShrinkOptions};
-use crate::trace::{self, Trace, TraceFile};
+use crate::trace::{Trace, TraceFile};
 use crate::world::refine::refined_path;
 use crate::world::verify::Violation;
 use crate::world::{
@@ -297,11 +297,10 @@ impl BrokenCell {
             &(&self.params).into(),
             self.trace.clone(),
         );
-        Trace {
-            violation: Some(Finding::from(&Violation { property, reason })),
-            cycle: self.cycle,
-            ..file
-        }
+        file.with(|it| {
+            it.violation = Some(Finding::from(&Violation { property, reason }));
+            it.cycle = self.cycle;
+        })
     }
 }
 
@@ -353,7 +352,8 @@ impl AnyScenario {
     pub(crate) fn violated_in(&self, params: &Params, run: &BrokenCell) -> Option<BrokenCell> {
         let instance = self.searchable(self.instance(params)).ok()?;
         instance.fits().ok()?;
-        let replayed = trace::replay_trace(&instance, &run.counterexample(&self.name)).ok()?;
+        let replayed =
+            seedbed_traces::replay_trace(&instance, &run.counterexample(&self.name)).ok()?;
         let violation = replayed.violation.filter(|found| found.property == run.property)?;
         let (reason, params) = (violation.reason, instance.params.clone());
         Some(BrokenCell { reason, params, ..run.clone() })

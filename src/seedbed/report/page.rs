@@ -4,12 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_pages::viewer;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::judge::report::markup::{self, Assets};
 use crate::scenario::{AnyScenario, named};
-use crate::trace::{Trace, VERSION, viewer};
+use crate::trace::VERSION;
 
 use super::fault_matrix::{BrokenCell, Fault, parts_of};
 use super::guarantees::Guarantees;
@@ -123,7 +124,7 @@ fn viewer_data(
     let scenario = scenario.with_only_fault(only);
     // Other columns may share this data, so it names the column whose settings it has.
     let from = format!("guarantees, under {}", fault.name());
-    let data = scenario.viewer_data(&Trace { from, ..broken.counterexample(name) });
+    let data = scenario.viewer_data(&broken.counterexample(name).with(|it| it.from = from));
     data.map(|data| data.to_string()).map_err(|error| error.to_string())
 }
 

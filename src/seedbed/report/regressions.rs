@@ -239,7 +239,7 @@ pub(crate) fn counterexamples(
     // A finite run in which nothing has happened for long is no proof that nothing ever will.
     let small = scenario.instance(&scenario.small);
     let failed = failed.filter(|_| small.liveness().all(|(_, name, _)| name != property));
-    let failed = failed.map(|(_, file)| Trace { kept_by, ..file });
+    let failed = failed.map(|(_, file)| file.with(|it| it.kept_by = kept_by));
     let Some(file) = failed.or_else(|| in_small.clone()) else { return Ok(None) };
     let shrinking = scenario.shrink_trace(&file, options)?;
     Ok(Some(Counterexamples {
@@ -259,7 +259,10 @@ fn shortest_in_small(
     let checked =
         scenario.model_check(&scenario.small_settings(), crate::check::CheckOptions::default())?;
     let expected = checked.agreement == Agreement::AsExpected;
-    Ok(checked.counterexample().filter(|_| expected).map(|trace| Trace { kept_by, ..trace }))
+    Ok(checked
+        .counterexample()
+        .filter(|_| expected)
+        .map(|trace| trace.with(|it| it.kept_by = kept_by)))
 }
 
 /// The first seed of the large world that violates a property, and its trace.

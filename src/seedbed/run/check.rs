@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seedbed_support::plural::counted;
+use seedbed_traces::cycle::with_ignored_deliveries;
+use seedbed_traces::saved::with_start;
 
 use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
@@ -15,10 +17,7 @@ use crate::check::{
 use crate::process::peak_bytes;
 use crate::protocol::NamedFault;
 use crate::scenario::AnyScenario;
-use crate::trace;
-use crate::trace::cycle::with_ignored_deliveries;
 use crate::trace::ending::words_with_ending;
-use crate::trace::saved::with_start;
 use crate::world::{Budget, Expect, Instance, Settings, Skip};
 
 use super::agreement::Agreement;
@@ -150,7 +149,7 @@ impl AnyScenario {
             report.note_refused_subsumption(subsumption::obstacle(&instance, &options));
             return Ok(report);
         }
-        let (start, path) = trace::followed(&instance, &with_start(steps))?;
+        let (start, path) = seedbed_traces::followed(&instance, &with_start(steps))?;
         let (worlds, actions): (Vec<_>, Vec<_>) = path.into_iter().unzip();
         let run: Vec<_> = std::iter::once(start).chain(actions.into_iter().flatten()).collect();
         let found = check_after(&instance, &run, &worlds, |guided| check(guided, options));
@@ -329,5 +328,9 @@ fn limits_of_pass(
 /// abstraction is no run of the world.
 fn steps_of(instance: &Arc<Instance>, evidence: &SearchEvidence) -> Vec<String> {
     let steps = instance.stored_steps(&evidence.skipping_run);
-    if !steps.is_empty() && trace::followed(instance, &steps).is_ok() { steps } else { Vec::new() }
+    if !steps.is_empty() && seedbed_traces::followed(instance, &steps).is_ok() {
+        steps
+    } else {
+        Vec::new()
+    }
 }

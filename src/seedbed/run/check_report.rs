@@ -112,14 +112,18 @@ impl Report {
         let violation = Some(self.verdict.violation()?.clone());
         let file = Trace::new(&self.scenario, "check", &self.settings, self.trace.clone());
         let property = self.only_property.map(str::to_owned);
-        Some(Trace { violation, property, cycle: self.cycle, ..file })
+        Some(file.with(|it| {
+            it.violation = violation;
+            it.property = property;
+            it.cycle = self.cycle;
+        }))
     }
 
     /// The trace file of the [`skipping_run`](Self::skipping_run), if there is one.
     pub fn skipping_trace(&self) -> Option<Trace> {
         let steps = self.skipping_run.clone().filter(|steps| !steps.is_empty())?;
         let file = Trace::new(&self.scenario, "check", &self.settings, steps);
-        Some(Trace { property: self.only_property.map(str::to_owned), ..file })
+        Some(file.with(|it| it.property = self.only_property.map(str::to_owned)))
     }
 
     /// The counts of the properties that were skipped somewhere. Those with equal counts share one.

@@ -25,7 +25,10 @@ impl AnyScenario {
         }
         replayed.end_where_violated(&Evaluator::new(&run.instance));
         let steps = run.instance.stored_steps(&replayed.actions());
-        let violating = Trace { trace: steps, cycle: None, ..file.clone() };
+        let violating = file.clone().with(|it| {
+            it.trace = steps;
+            it.cycle = None;
+        });
         let bounds = file.settings.with(|it| {
             (it.clocks, it.delay, it.drift) = (own.clocks, own.delay, own.drift);
             (it.horizon, it.bandwidth) = (own.horizon, own.bandwidth);

@@ -4,12 +4,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use seedbed_traces::saved::with_start;
+use seedbed_traces::{followed, replay_steps};
+
 use crate::check::{CheckOutcome, Stop};
 use crate::process;
 use crate::scenario::AnyScenario;
 use crate::trace::adapted::Adapted;
-use crate::trace::saved::with_start;
-use crate::trace::{BadTrace, Trace, followed, replay_steps};
+use crate::trace::{BadTrace, Trace};
 use crate::world::{Exclusion, Instance, Settings};
 
 use super::Unsupported;

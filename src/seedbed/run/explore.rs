@@ -5,8 +5,9 @@ use std::sync::Arc;
 use crate::scenario::AnyScenario;
 #[cfg(feature = "stateright")]
 use crate::stateright::explore::{Opening, serve};
-use crate::trace::{self, BadTrace, ReplayedRun, Trace};
+use crate::trace::{BadTrace, Trace};
 use crate::world::{Evaluator, Instance, Transition, TransitionKind, refine};
+use seedbed_traces::ReplayedRun;
 
 use super::Unsupported;
 use super::replay::at_rest_in_time;
@@ -19,7 +20,7 @@ impl AnyScenario {
         let replayed = self.up_to_violation(file)?;
         let instance = self.explored_world(file, &replayed, 1)?;
         let run = ExploredRun::of(&instance, file, &replayed)?;
-        Ok(trace::path_in_explorer(&instance, &run.followed) + &run.query)
+        Ok(seedbed_traces::path_in_explorer(&instance, &run.followed) + &run.query)
     }
 
     /// Replays a trace as far as `replay` lists it.
@@ -58,9 +59,10 @@ impl AnyScenario {
         // Whole units make fewer steps, but with drifting clocks a run may need the finer ticks.
         let (run, instance) = with_scale(1).or_else(|_| with_scale(file.settings.scale))?;
         let starts_max = crate::stateright::explore::STARTS_MAX;
-        let start = trace::index_of_start(&instance, &run.followed, starts_max);
+        let start = seedbed_traces::index_of_start(&instance, &run.followed, starts_max);
         let further_start = start.is_none().then(|| run.followed.path[0].0.clone());
-        let steps = trace::path_from_start(start.unwrap_or(starts_max), &run.followed) + &run.query;
+        let steps = seedbed_traces::path_from_start(start.unwrap_or(starts_max), &run.followed)
+            + &run.query;
         let ReplayedRun { path, violation, cycle, .. } = replayed;
         let length = seedbed_support::plural::counted(path.len() - 1, "step");
         let summary = match &violation {
@@ -116,7 +118,7 @@ impl ExploredRun {
         let floored = refine::in_whole_units(&log, file.settings.scale / instance.settings().scale);
         let refined = refine::refined_path(instance, &floored)
             .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
-        let (start, path) = trace::followed(instance, &refined.path)?;
+        let (start, path) = seedbed_traces::followed(instance, &refined.path)?;
         let followed = ReplayedRun { start, path, violation: None, cycle: None };
         let numbers = numbers_in_log(&refined.path, &log);
         if refined.path == log && numbers.len() == log.len() {

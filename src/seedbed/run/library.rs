@@ -11,6 +11,7 @@ use seedbed_support::plural::{counted, counted_as};
 
 use crate::check::{CheckOptions, CheckOutcome, Stop};
 use crate::library::probe::{Mode, Probe, Repetitions};
+use crate::process;
 use crate::protocol::identity::{Audit, Identity, StateClasses};
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
@@ -18,7 +19,6 @@ use crate::world::panics::catch;
 use crate::world::{
     BadParam, Cause, Finding, Instance, Settings, TransitionKind, Words, World, digest_of,
 };
-use crate::{process, trace};
 
 use super::Unsupported;
 use super::check_report::{Report, agreement_of_check};
@@ -352,7 +352,7 @@ impl Check<'_> {
 
 /// Whether the steps of a trace violate its property in a world.
 fn confirms(instance: &Arc<Instance>, file: &Trace) -> bool {
-    let real = trace::replay_trace(instance, file).ok().and_then(|run| run.violation);
+    let real = seedbed_traces::replay_trace(instance, file).ok().and_then(|run| run.violation);
     real.zip(file.violation.as_ref()).is_some_and(|(real, named)| real.property == named.property)
 }
 

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use seedbed_traces::followed;
+use seedbed_traces::saved::with_start;
+
 use crate::scenario::AnyScenario;
-use crate::trace::saved::with_start;
-use crate::trace::{Trace, followed};
+use crate::trace::Trace;
 use crate::world::panics::catch;
 use crate::world::{Finding, Goal, Instance, Lasso, Recurrence, Transition, World};
 
@@ -100,12 +102,11 @@ impl AnyScenario {
                 lines: lasso.listed(&worlds[0], 0),
             }));
         }
-        let file = Trace {
-            violation: Some(lasso.violation(goal.name)),
-            cycle: lasso.cycle,
-            property: self.property.map(str::to_owned),
-            ..Trace::new(&self.name, "check", instance.settings(), trace)
-        };
+        let file = Trace::new(&self.name, "check", instance.settings(), trace).with(|it| {
+            it.violation = Some(lasso.violation(goal.name));
+            it.cycle = lasso.cycle;
+            it.property = self.property.map(str::to_owned);
+        });
         let confirmed = self.reproduce(&file).ok()??;
         (confirmed.violation.as_ref()?.property == goal.name)
             .then(|| MissedGoal::Violated(Box::new(confirmed)))

@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use seedbed_pages::viewer;
+use seedbed_traces::{ReplayedRun, point_of_no_return};
+
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Scheduler};
 use crate::trace::adapted::{self, Adapted};
@@ -10,7 +13,7 @@ use crate::trace::ending::is_judged_at_rest;
 use crate::trace::feasible::{self, Feasibility};
 use crate::trace::lenient_replay::{LenientRun, replay_leniently};
 use crate::trace::listing::Listing;
-use crate::trace::{self, ReplayedRun, Trace, point_of_no_return, viewer};
+use crate::trace::{self, Trace};
 use crate::world::verify::Violation;
 use crate::world::{Clocks, Evaluator, Finding, Instance, Settings, Transition};
 
@@ -136,7 +139,7 @@ impl AnyScenario {
         let violation = replayed.violation.as_ref();
         let most = point_of_no_return::STATES_MAX;
         let (diagram, no_return) =
-            point_of_no_return::diagram_with_point(&replayed.path, violation, &evaluator, most);
+            seedbed_pages::diagram::diagram_with_point(&replayed.path, violation, &evaluator, most);
         let listing =
             Listing::of_path(&replayed.path, violation, diagram, no_return, replayed.cycle);
         let listing = listing.with_boots(&replayed.path[0].0, &replayed.start);
@@ -227,15 +230,14 @@ impl AnyScenario {
         settings: &Settings,
     ) -> Result<Trace, Unsupported> {
         let (world, run) = self.followed_leniently((other, file), settings)?;
-        Ok(Trace {
-            scenario: self.name.clone(),
-            settings: settings.clone(),
-            trace: world.stored_steps(&run.trace),
-            violation: run.violation,
-            kept_by: None,
-            cycle: None,
-            ..file.clone()
-        })
+        Ok(file.clone().with(|it| {
+            it.scenario = self.name.clone();
+            it.settings = settings.clone();
+            it.trace = world.stored_steps(&run.trace);
+            it.violation = run.violation;
+            it.kept_by = None;
+            it.cycle = None;
+        }))
     }
 
     fn followed_leniently(
@@ -283,7 +285,7 @@ impl AnyScenario {
         if violation.is_none() && run.kept.is_little() {
             return Err(Unsupported::Outdated);
         }
-        Ok(violation.map(|it| Trace { violation: Some(it), ..run.file(file) }))
+        Ok(violation.map(|found| run.file(file).with(|it| it.violation = Some(found))))
     }
 
     /// Whether this scenario has the property that a trace violates, in the trace's world.

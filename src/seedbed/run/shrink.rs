@@ -1,10 +1,12 @@
 //! Shrinks a trace of a scenario.
 
+use seedbed_traces::ReplayedRun;
+use seedbed_traces::goals::missed_after_path;
+
 use crate::scenario::AnyScenario;
 use crate::trace::adapted::Adapted;
-use crate::trace::goals::missed_after_path;
 use crate::trace::shrink::{self, Least, ShrinkOptions, ShrunkRun, Size};
-use crate::trace::{self, BadTrace, ReplayedRun, Trace};
+use crate::trace::{BadTrace, Trace};
 use crate::world::{CALLS_RETURN, Cause, Evaluator, Finding, Goal, Settings};
 
 use super::Unsupported;
@@ -106,15 +108,14 @@ impl AnyScenario {
         let ShrunkRun { smallest, before, after, tried, gave_up } = found.shrunk;
         let saved = |run: shrink::FailingRun, how: &str| {
             let (trace, cycle) = run.words(instance, &build(&run.settings));
-            Trace {
-                from: format!("{}; {how} from {} steps", file.from, before.steps),
-                shrunk: true,
-                trace,
-                cycle,
-                violation: Some(run.violation),
-                settings: run.settings,
-                ..file.clone()
-            }
+            file.clone().with(|it| {
+                it.from = format!("{}; {how} from {} steps", file.from, before.steps);
+                it.shrunk = true;
+                it.trace = trace;
+                it.cycle = cycle;
+                it.violation = Some(run.violation);
+                it.settings = run.settings;
+            })
         };
         let shortest = found.shortest.map(|run| saved(run, "shortest, by the checker,"));
         let without_ending = smallest.actions.len();
@@ -131,7 +132,7 @@ fn replay(run: &Adapted, recorded: Option<&Finding>) -> Result<ReplayedRun, BadT
     if let Some(recorded) = recorded
         && run.cycle.is_none()
     {
-        let replayed = trace::replay_quickly(&run.instance, &run.actions)?;
+        let replayed = seedbed_traces::replay_quickly(&run.instance, &run.actions)?;
         if replayed.violation.as_ref().is_some_and(|found| found.property == recorded.property) {
             return Ok(replayed);
         }

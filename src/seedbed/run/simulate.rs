@@ -200,7 +200,7 @@ impl AnyScenario {
         let mut log = Log::new(Arc::clone(&run.world), run.transitions());
         (log.scheduler, log.property) =
             (scheduler, self.selected_for(&run.world, run.finding.as_ref()));
-        Ok(Trace { violation: run.finding, ..log.file(&self.name, seed) })
+        Ok(log.file(&self.name, seed).with(|it| it.violation = run.finding))
     }
 }
 

@@ -58,7 +58,10 @@ impl SeedFailure {
             return Log::trace_on_madsim(instance, (scenario, self.log.property), self.seed);
         }
         let (violation, settings) = (Some(self.violation.clone()), self.settings.clone());
-        Trace { violation, settings, ..self.log.file(scenario, self.seed) }
+        self.log.file(scenario, self.seed).with(|it| {
+            it.violation = violation;
+            it.settings = settings;
+        })
     }
 }
 
@@ -95,7 +98,11 @@ impl Log {
         let is_own = !instance.eager && world.settings() == own;
         let file = Log { property, ..Log::new(world, actions) }.file(scenario, seed);
         let from = format!("{}, runner madsim", file.from);
-        Trace { from, violation, hosted: (!is_own).then(|| own.clone()), ..file }
+        file.with(|it| {
+            it.from = from;
+            it.violation = violation;
+            it.hosted = (!is_own).then(|| own.clone());
+        })
     }
 
     /// The trace file of this log, without its violation.
@@ -105,7 +112,10 @@ impl Log {
             scheduler => format!("simulate, seed {seed}, scheduler {scheduler}"),
         };
         let file = Trace::new(scenario, &from, self.world.settings(), self.trace());
-        Trace { seed: Some(seed), property: self.property.map(str::to_owned), ..file }
+        file.with(|it| {
+            it.seed = Some(seed);
+            it.property = self.property.map(str::to_owned);
+        })
     }
 
     /// The steps as text, converted to a path of the model checker if the run refines one, or else

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use seedbed_support::plural::counted;
+use seedbed_traces::evidence::{Evidence, NODES_MAX};
 
 use crate::check::CheckOutcome;
 use crate::scenario::AnyScenario;
-use crate::trace::evidence::{Evidence, NODES_MAX};
+use crate::trace::Trace;
 use crate::trace::feasible::Feasibility;
 use crate::trace::listing::Selection;
-use crate::trace::{self, Trace};
 use crate::world::{Armed, Finding, InFlightMessage, NodeNames, Transition, Wording, Words, World};
 
 use super::Unsupported;
@@ -31,7 +31,7 @@ impl AnyScenario {
         let Some((file, path)) = file.zip(path) else { return report.to_string() };
         let mut report = report.clone();
         if let CheckOutcome::Violated(violation) = &mut report.verdict {
-            let remarks = trace::cycle::remarks(&path, file.cycle, violation);
+            let remarks = seedbed_traces::cycle::remarks(&path, file.cycle, violation);
             violation.reason = [reason_lines(&path, violation), remarks].concat().join("\n  ");
         }
         report.in_time = report.in_time.map(|found| self.shown_feasibility(&file, found));
@@ -90,7 +90,7 @@ impl AnyScenario {
 
     fn path_of(&self, file: &Trace) -> Option<Vec<(World, Option<Transition>)>> {
         let instance = self.world_of(file, &file.settings).ok()?;
-        trace::followed(&instance, &file.trace).ok().map(|(_, path)| path)
+        seedbed_traces::followed(&instance, &file.trace).ok().map(|(_, path)| path)
     }
 }
 

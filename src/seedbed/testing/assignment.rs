@@ -38,7 +38,10 @@ impl TestScenarios<'_> {
             let (name, test) = (scenario.name.clone(), self.owner(scenario));
             let trace = with_current_calls(
                 scenario,
-                Trace { scenario: name, test, ..scenario.with_current_bounds(&file) },
+                scenario.with_current_bounds(&file).with(|it| {
+                    it.scenario = name;
+                    it.test = test;
+                }),
             );
             Some((with_accepted_omissions(scenario, trace)?, fit))
         };

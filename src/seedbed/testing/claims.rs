@@ -19,10 +19,10 @@ use seedbed_libtest::package;
 use seedbed_support::corpus;
 use seedbed_support::corpus::is_of_program;
 use seedbed_support::text::without_bom;
+use seedbed_traces::file::{Owner, TestId};
 
 use crate::report::regressions;
 use crate::scenario::AnyScenario;
-use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
 
 use super::assignment::is_same_file;

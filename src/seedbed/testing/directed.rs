@@ -2,10 +2,11 @@
 
 use std::marker::PhantomData;
 
+use seedbed_traces::enabled_as;
+use seedbed_traces::saved::{Written, is_start, start};
+
 use crate::protocol::Checkable;
 use crate::scenario::{Scenario, System};
-use crate::trace::enabled_as;
-use crate::trace::saved::{Written, is_start, start};
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{Wording, World, identifiers};
 

@@ -133,7 +133,7 @@ fn simulated(
     report.extent = format!("seed {seed}{runner}");
     report.source = Source::Engine { variables: repeating(seed) };
     let from = report.extent.clone();
-    let report = report.violated(Trace { from, ..file });
+    let report = report.violated(file.with(|it| it.from = from));
     // The trace of an expected failure is shrunk only if an assertion shows it.
     if report.is_expected() { report } else { report.shrunk() }
 }
@@ -149,5 +149,5 @@ pub(super) fn replay(scenario: &AnyScenario, path: &Path, file: Trace) -> Report
     report.verdict = replayed.violation.map_or(Verdict::Holds, Verdict::Violated);
     report.extent = format!("replay of {}", path.display());
     report.source = Source::Replay(path.to_owned());
-    report.with_trace(Trace { scenario: scenario.name.clone(), ..file })
+    report.with_trace(file.with(|it| it.scenario = scenario.name.clone()))
 }

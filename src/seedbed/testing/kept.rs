@@ -49,7 +49,7 @@ pub(super) fn replay(
         report.extent = format!("regression trace {}", path.display());
         report.source = Source::Kept;
         report.notes.extend(change_of_scenario(tested, scenario, (path, file)));
-        Box::new(report.violated(Trace { from: "kept".to_owned(), ..run }))
+        Box::new(report.violated(run.with(|it| it.from = "kept".to_owned())))
     };
     let is_adapted = replay.is_adapted || scenario.name != file.scenario;
     let doubt = matches!(replay.outcome, Outcome::Fixed).then(|| {

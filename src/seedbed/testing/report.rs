@@ -188,7 +188,7 @@ impl Report {
         if after < whole.trace.len() {
             let _ = write!(self.extent, ", shrunk from {before} to {after}");
         }
-        self.violated(Trace { from: whole.from, ..best })
+        self.violated(best.with(|it| it.from = whole.from))
     }
 
     /// Makes this a report of the running test, and writes its counterexample to a file.

@@ -12,7 +12,7 @@ use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 use seedbed_libtest::cargo_options::CargoOptions;
 use seedbed_libtest::manifest::{Manifest, is_named};
 
-use crate::trace::file::TestId;
+use seedbed_traces::file::TestId;
 
 use super::conditions;
 

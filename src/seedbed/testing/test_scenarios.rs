@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::package::{self, Package};
+use seedbed_traces::file::{Owner, TestId};
 
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
-use crate::trace::file::{Owner, TestId};
 use crate::world::Expect;
 
 use super::test_state;

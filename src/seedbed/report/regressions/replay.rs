@@ -136,7 +136,7 @@ fn regression(scenario: &AnyScenario, run: Trace) -> Outcome {
     if scenario.fails_only_without_clocks(&run) {
         return Outcome::WithoutClocks;
     }
-    Outcome::Regression(Trace { scenario: scenario.name.clone(), ..run })
+    Outcome::Regression(run.with(|it| it.scenario = scenario.name.clone()))
 }
 
 /// The world in which the twin follows a trace. It has the trace's size, and where the two

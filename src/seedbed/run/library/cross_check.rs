@@ -131,7 +131,7 @@ impl Check<'_> {
                 log.scheduler = Scheduler::Walk;
                 log.property = self.scenario.property;
                 let file = log.file(&self.scenario.name, seed);
-                walks.failure = Some((seed, Trace { violation: run.finding, ..file }));
+                walks.failure = Some((seed, file.with(|it| it.violation = run.finding)));
                 break;
             }
             walks.undecided.extend(run.undecided);

@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
+use seedbed_traces::saved::{Step, Successor};
+
 use crate::trace::Trace;
-use crate::trace::saved::{Step, Successor};
 use crate::world::panics::catch;
 use crate::world::{Instance, Transition, TransitionKind, World};
 
@@ -20,7 +21,7 @@ pub(super) fn with_pending_inputs(instance: &Arc<Instance>, file: &Trace) -> Opt
         return None;
     }
     let actions = catch(|| actions(instance, &file.trace)).ok()??;
-    Some(Trace { trace: instance.stored_steps(&actions), ..file.clone() })
+    Some(file.clone().with(|it| it.trace = instance.stored_steps(&actions)))
 }
 
 fn actions(instance: &Arc<Instance>, steps: &[String]) -> Option<Vec<Transition>> {
