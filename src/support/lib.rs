@@ -35,6 +35,8 @@ pub mod progress;
 #[doc(hidden)]
 pub mod shards;
 #[doc(hidden)]
+pub mod small;
+#[doc(hidden)]
 pub mod sorting;
 #[doc(hidden)]
 pub mod spelling;

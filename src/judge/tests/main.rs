@@ -42,6 +42,7 @@ mod results;
 mod saved;
 mod search;
 mod shortcuts;
+mod small;
 mod sorting;
 mod sources;
 mod staleness;
