@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use seedbed_support::small::{SmallMap, by_insertion};
+
 use crate::identity::Identity;
 
 /// The directories whose files are on no disk, and don't outlast a run.
@@ -26,7 +28,7 @@ struct Record {
     /// The other files that the run has read, or that have been in the way of a new one.
     read: BTreeSet<Identity>,
     /// The watched paths, each with whether the run has looked it up.
-    watched: BTreeMap<PathBuf, bool>,
+    watched: SmallMap<PathBuf, bool>,
 }
 
 /// The record of what the programs of one run do outside its directory. Clones share the record.
@@ -52,7 +54,7 @@ impl OutsideFiles {
         let Record { watched, read, .. } = &*self.0.borrow();
         let is_read = |path: &Path| Identity::at(path).is_some_and(|file| read.contains(&file));
         let reads = watched.iter().filter(|(path, is_looked_up)| **is_looked_up || is_read(path));
-        reads.map(|(path, _)| path.clone()).collect()
+        by_insertion(reads.map(|(path, _)| path.clone()))
     }
 
     pub(crate) fn is_watching(&self) -> bool {
@@ -69,7 +71,7 @@ impl OutsideFiles {
 
     /// Notes that the directory at the real path `directory` is opened in order to list it.
     pub(crate) fn note_listing(&self, directory: &Path) {
-        for (path, is_looked_up) in &mut self.0.borrow_mut().watched {
+        for (path, is_looked_up) in self.0.borrow_mut().watched.iter_mut() {
             *is_looked_up |= path.parent() == Some(directory);
         }
     }
@@ -77,7 +79,7 @@ impl OutsideFiles {
     /// The files and directories outside the run's directory that a program has created, written or
     /// removed.
     pub fn written(&self) -> BTreeSet<PathBuf> {
-        self.0.borrow().written.keys().cloned().collect()
+        by_insertion(self.0.borrow().written.keys().cloned())
     }
 
     /// The files in which the run has read what an earlier run may have left. Such a file was there
@@ -87,7 +89,9 @@ impl OutsideFiles {
         let own = written.iter().map(|(path, before)| (path, *before));
         let others = written_by_others.iter().map(|path| (path, Identity::at(path)));
         let was_read = |file: &Option<Identity>| file.is_some_and(|file| read.contains(&file));
-        own.chain(others).filter(|(_, file)| was_read(file)).map(|(path, _)| path.clone()).collect()
+        by_insertion(
+            own.chain(others).filter(|(_, file)| was_read(file)).map(|(path, _)| path.clone()),
+        )
     }
 
     /// Notes a change at the real path `path`, where the file `before` was.

@@ -8,6 +8,7 @@ use std::os::unix::fs::FileExt;
 
 use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
+use seedbed_support::small::by_insertion;
 
 use super::inode::Inode;
 use super::outcome::{CrashOutcome, PAGE, Write};
@@ -146,7 +147,8 @@ impl Undo {
     /// `length` bytes.
     pub fn of_page(bytes: Range<u64>, old: &[u8], length: u64) -> Self {
         let old = old[..old.len().min((bytes.end - bytes.start) as usize)].to_vec();
-        let old_bytes = Excerpt { size: old.len() as u64, blocks: [(bytes.start, old)].into() };
+        let old_bytes =
+            Excerpt { size: old.len() as u64, blocks: by_insertion([(bytes.start, old)]) };
         Self { edit: Edit::Write(bytes), old_length: length, old_bytes }
     }
 

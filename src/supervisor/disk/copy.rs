@@ -14,6 +14,7 @@ use nix::fcntl::AT_FDCWD;
 use nix::sys::stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat};
 use nix::sys::time::TimeSpec;
 use rustix::fs::{XattrFlags, getxattr, listxattr, setxattr};
+use seedbed_support::small::SmallMap;
 
 use super::contents::{self, for_each_block};
 use super::inode::{Identity, Inode};
@@ -24,7 +25,7 @@ use super::report::Originals;
 const UNNAMED: &str = ".seedbed-unnamed";
 
 /// The readable extended attributes of the file at `path`, by their names.
-fn extended_attributes(path: &Path) -> BTreeMap<Vec<u8>, Vec<u8>> {
+fn extended_attributes(path: &Path) -> SmallMap<Vec<u8>, Vec<u8>> {
     // The first buffer is usually large enough, and the second one has Linux's limit.
     let read = |call: &dyn Fn(&mut [u8]) -> rustix::io::Result<usize>| {
         [256, 65_536].into_iter().find_map(|size| {
@@ -174,16 +175,16 @@ pub fn copy_with_targets(from: &Path, to: &Path, targets: &[[PathBuf; 2]]) -> io
 
 /// The paths of all entries below `directory`, in ascending order, with their metadata.
 pub(crate) fn entries_below(directory: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
-    let (mut entries, mut unvisited) = (BTreeMap::new(), vec![directory.to_owned()]);
+    let (mut entries, mut unvisited) = (Vec::new(), vec![directory.to_owned()]);
     while let Some(parent) = unvisited.pop() {
         for entry in parent.read_dir()? {
             let entry = entry?;
             let metadata = entry.metadata()?;
             unvisited.extend(metadata.is_dir().then(|| entry.path()));
-            entries.insert(entry.path(), metadata);
+            entries.push((entry.path(), metadata));
         }
     }
-    Ok(entries.into_iter().collect())
+    Ok(SmallMap::from_iter(entries).into_iter().collect())
 }
 
 /// A digest of the names, modes, owners, extended attributes and contents of all files below

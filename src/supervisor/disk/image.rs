@@ -1,7 +1,8 @@
 //! Images: what a power loss would leave of a disk, while its programs go on.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Display};
+
+use seedbed_support::small::SmallMap;
 
 use super::outcome::CrashOutcome;
 use super::report::Origin;
@@ -34,7 +35,7 @@ pub struct Image {
     pub signature: u64,
     /// The crash outcome of each operation that is not kept, by its serial number.
     #[cfg_attr(not(supervised), allow(dead_code))]
-    pub(super) outcomes: BTreeMap<u64, CrashOutcome>,
+    pub(super) outcomes: SmallMap<u64, CrashOutcome>,
     /// The file and the offset of each page that the image lacks because its sync has failed.
     #[cfg_attr(not(supervised), allow(dead_code))]
     pub(super) evicted: Vec<(Identity, u64)>,

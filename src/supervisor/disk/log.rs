@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::rc::Rc;
 
+use seedbed_support::small::{SmallMap, SmallSet};
+
 use super::contents::{Edit, Undo};
 use super::inode::{Identity, Inode, Inodes};
 use super::names::{DirectoryOperation, Place};
@@ -143,7 +145,7 @@ impl Log {
     /// The files with unsynced edits, in the order of their oldest ones.
     pub fn edited_files(&self) -> impl Iterator<Item = Identity> {
         let files = self.files.iter().map(|(identity, file)| (file.edits[0].serial, *identity));
-        BTreeMap::from_iter(files).into_values()
+        SmallMap::from_iter(files).into_values()
     }
 
     /// Counts a change that is not logged, so that later images get other signatures.
@@ -266,10 +268,11 @@ impl Log {
         let (covered, others): (Vec<_>, Vec<_>) =
             edits.iter().partition(|entry| !entry.is_durable && scope.covers(entry, end));
         // Such a page is dirty again, or another sync has written it.
-        let spared = BTreeSet::from_iter(others.into_iter().flat_map(starts));
+        let spared = SmallSet::from_iter(others.into_iter().flat_map(starts));
         let write = |it: &&Entry<Undo>| Some((it.origin.clone(), it.operation.as_write()?.bytes));
         let writes = covered.iter().filter_map(write).collect();
-        let dirty = &BTreeSet::from_iter(covered.into_iter().flat_map(starts)) - &spared;
+        let dirty = covered.into_iter().flat_map(starts).filter(|start| !spared.contains(start));
+        let dirty = SmallSet::from_iter(dirty);
         let is_lost = match seed {
             Some(seed) => outcome::lost_in_failed_sync(seed, dirty.len()),
             None => vec![true; dirty.len()],

@@ -14,6 +14,7 @@ use std::rc::Rc;
 
 use nix::fcntl::{AT_FDCWD, AtFlags};
 use nix::sys::stat::{Mode, SFlag, mknod};
+use seedbed_support::small::by_insertion;
 
 use super::contents;
 use super::inode::{Identity, Inode};
@@ -216,5 +217,5 @@ pub(super) fn rewrite(
         move_if_found(&staged(link), &directory.path().join(&place.name))?;
     }
     fs::remove_dir_all(staging)?;
-    Ok(revived.into_iter().map(|(old, new)| (old, new.identity)).collect())
+    Ok(by_insertion(revived.into_iter().map(|(old, new)| (old, new.identity))))
 }

@@ -1,12 +1,14 @@
 //! The pages of the page cache that no system call shows: those that a program writes through a
 //! shared mapping, and those that a failed sync has left clean.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 use std::sync::Arc;
+
+use seedbed_support::small::SmallSet;
 
 use super::contents::{Undo, for_each_block};
 use super::image::LostOperation;
@@ -78,7 +80,7 @@ impl MappedFile {
         let (range, length) = (whole_pages(bytes), self.inode.metadata()?.len());
         let new = read(&self.inode, range.clone(), size_max)?;
         let old = Pages::from_iter(self.known.extract_if(range, |_, _| true));
-        let starts = BTreeSet::from_iter(old.keys().chain(new.keys()).copied());
+        let starts = SmallSet::from_iter(old.keys().chain(new.keys()).copied());
         let changed = starts.into_iter().filter(|start| old.get(start) != new.get(start));
         let entry =
             |start| write_of_page(start, old.get(&start).map_or(&[], Vec::as_slice), length);

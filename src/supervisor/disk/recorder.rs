@@ -12,6 +12,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::{fs, io};
 
+use seedbed_support::small::SmallMap;
+
 use super::contents::{Edit, Undo};
 use super::copy::Copier;
 use super::image::Image;
@@ -70,7 +72,7 @@ pub(crate) struct Recorder {
     further_directories: Vec<PathBuf>,
     log: Log,
     /// The running syncs, by the real id of the thread that waits for each.
-    syncs: BTreeMap<i32, Sync>,
+    syncs: SmallMap<i32, Sync>,
     uncovered: BTreeSet<Uncovered>,
     /// Selects the paths outside the disk whose writes are not reported.
     pub is_unreported: Option<fn(&Path) -> bool>,
@@ -197,7 +199,7 @@ impl Recorder {
     }
 
     pub fn mapped_files(&self) -> Vec<String> {
-        let files = BTreeMap::from_iter(self.mapped.values().map(|it| (it.number, &*it.name)));
+        let files = SmallMap::from_iter(self.mapped.values().map(|it| (it.number, &*it.name)));
         files.into_values().map(str::to_owned).collect()
     }
 

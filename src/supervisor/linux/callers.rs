@@ -15,6 +15,7 @@ use gimli::{
     BaseAddresses, CfaRule, EhFrame, EhFrameHdr, LittleEndian, RegisterRule, UnwindContext,
     UnwindSection,
 };
+use seedbed_support::small::SmallMap;
 
 use super::arch::Registers;
 use super::arch::frames::{FRAME_POINTER, RETURN_ADDRESS, STACK_POINTER, VENDOR};
@@ -150,7 +151,7 @@ impl Window {
 #[derive(Default)]
 pub(super) struct Unwinder {
     pub mappings: Mappings,
-    files: BTreeMap<Arc<Path>, Arc<CallFrames>>,
+    files: SmallMap<Arc<Path>, Arc<CallFrames>>,
     /// The frames that have been looked up, by their addresses in the process.
     frames: BTreeMap<u64, Frame>,
 }

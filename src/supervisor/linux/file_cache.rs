@@ -1,10 +1,11 @@
 //! Remembers what has been computed from an executable or a library, for all tracers.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
+
+use seedbed_support::small::SmallMap;
 
 use super::tracer_error::{TracerResult, is_exhaustion};
 use crate::identity::Identity;
@@ -13,11 +14,11 @@ use crate::identity::Identity;
 type Version = (Identity, u64, i64, i64);
 
 /// A value for each version of each file that has been asked for.
-pub(super) struct FileCache<T>(Mutex<BTreeMap<Version, Arc<T>>>);
+pub(super) struct FileCache<T>(Mutex<SmallMap<Version, Arc<T>>>);
 
 impl<T: Default> FileCache<T> {
     pub const fn new() -> Self {
-        Self(Mutex::new(BTreeMap::new()))
+        Self(Mutex::new(SmallMap::new()))
     }
 
     /// The result of `parse` for the regular file at `path`, or the default if there is none.

@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nix::Result;
+use seedbed_support::small::SmallMap;
 
 use super::arch::{Flow, OPERAND_MAX, Registers, State, floating_point_state};
 use super::breakpoints::Breakpoints;
@@ -82,7 +83,7 @@ struct Round {
     /// Whether an instruction of the iteration has an operand in readable memory.
     has_operand: bool,
     /// For the address of each atomic variable, the indices of its atomic instructions.
-    atomics: BTreeMap<u64, Vec<usize>>,
+    atomics: SmallMap<u64, Vec<usize>>,
     /// For the address of each watched variable, its lowest byte before each instruction.
     values: BTreeMap<u64, Vec<u8>>,
 }

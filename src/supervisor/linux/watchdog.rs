@@ -1,6 +1,5 @@
 //! Limits the CPU time of a step and the memory of a program, and interrupts possible spins.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -9,6 +8,7 @@ use std::time::{Duration, Instant};
 use nix::libc;
 use nix::time::{ClockId, clock_getcpuclockid};
 use nix::unistd::{Pid, gettid};
+use seedbed_support::small::{SmallMap, SmallSet};
 
 use super::clock::Snapshot;
 use super::tracee::ProcFile;
@@ -94,7 +94,7 @@ struct Running {
 #[derive(Debug)]
 pub(super) struct SharedState {
     tracer: Pid,
-    processes: Mutex<BTreeSet<Pid>>,
+    processes: Mutex<SmallSet<Pid>>,
     running: Mutex<Option<Running>>,
     /// The path at which the watchdog can read the program's virtual clock.
     pub clock_path: OnceLock<String>,
@@ -172,7 +172,7 @@ impl SharedState {
         }
     }
 
-    pub fn processes(&self) -> MutexGuard<'_, BTreeSet<Pid>> {
+    pub fn processes(&self) -> MutexGuard<'_, SmallSet<Pid>> {
         lock(&self.processes)
     }
 
@@ -204,7 +204,7 @@ impl SharedState {
         }
     }
 
-    fn cpu_times(&self) -> BTreeMap<ClockId, Duration> {
+    fn cpu_times(&self) -> SmallMap<ClockId, Duration> {
         // This is how Linux numbers the CPU clock of a thread.
         let mut clocks = vec![ClockId::from_raw((!self.tracer.as_raw() << 3) | 6)];
         clocks.extend(self.processes().iter().flat_map(|process| clock_getcpuclockid(*process)));
@@ -234,7 +234,7 @@ struct Step {
     cpu_max: Duration,
     /// The CPU clocks of the tracer and the program's processes at the last check. Counting begins
     /// with the first check.
-    cpu_times: Option<BTreeMap<ClockId, Duration>>,
+    cpu_times: Option<SmallMap<ClockId, Duration>>,
     /// The CPU time that the step has taken since its first check.
     computed: Duration,
     /// The further CPU time that has gone into stops.

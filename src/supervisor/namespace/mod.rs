@@ -16,6 +16,8 @@ use std::sync::{Mutex, PoisonError};
 pub(crate) use inodes::{Inodes, Times};
 pub use stored_times::{backdate_directory, times_in_directory};
 
+use seedbed_support::small::{SmallSet, by_insertion};
+
 use crate::disk::{Disk, PowerLoss};
 use crate::identity::Identity;
 
@@ -218,7 +220,7 @@ impl Namespace {
             mounts.push(Mount::new(Path::new("/").join(name), directory.join(name)));
         }
         let mut overlays = vec![PathBuf::from(TMP)];
-        for shown in BTreeSet::from_iter(further) {
+        for shown in SmallSet::from_iter(further) {
             if !mounts.iter().any(|it| shown.starts_with(&it.point) || it.point.starts_with(shown))
             {
                 let own = directory.join(shown.strip_prefix("/").unwrap_or(shown));
@@ -299,7 +301,7 @@ impl Namespace {
     /// The paths below the overlay `folder` that the machine may have written at any time.
     pub fn writes_in(&self, folder: &Path) -> BTreeSet<PathBuf> {
         let Some(private) = &self.private else { return BTreeSet::new() };
-        private.written.borrow().iter().filter(|it| it.starts_with(folder)).cloned().collect()
+        by_insertion(private.written.borrow().iter().filter(|it| it.starts_with(folder)).cloned())
     }
 
     /// Looks at which private files exist, after something other than a program has changed them.

@@ -1,11 +1,12 @@
 //! Virtual times of modification that are stored in the real files, so that they outlast a machine.
 //! Only regular files and directories have such times.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::Metadata;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use seedbed_support::small::{SmallMap, SmallSet};
 
 use super::{Namespace, Times};
 use crate::disk::{Disk, Image, set_modified};
@@ -38,7 +39,7 @@ fn stored(metadata: &Metadata) -> Time {
 
 /// The stored times of the files in `directory`, in nanoseconds and in the order of their paths.
 pub fn times_in_directory(directory: &Path) -> Vec<i64> {
-    let entries = BTreeMap::from_iter(entries(directory));
+    let entries = SmallMap::from_iter(entries(directory));
     entries.values().map(|metadata| stored(metadata).nanos()).collect()
 }
 
@@ -48,7 +49,7 @@ pub fn backdate_directory(directory: &Path) -> io::Result<()> {
     let time_of = |metadata: &Metadata| metadata.modified().unwrap_or(UNIX_EPOCH);
     let files = entries.iter().filter(|(_, metadata)| metadata.is_file());
     let times: Vec<SystemTime> =
-        BTreeSet::from_iter(files.map(|(_, it)| time_of(it))).into_iter().collect();
+        SmallSet::from_iter(files.map(|(_, it)| time_of(it))).into_iter().collect();
     entries.iter().try_for_each(|(path, metadata)| {
         let newer = times.len() - times.partition_point(|time| *time <= time_of(metadata));
         let age = if metadata.is_file() { newer as i64 } else { 0 };

@@ -1,7 +1,8 @@
 //! The options of a socket, with the defaults of Linux.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
+
+use seedbed_support::small::SmallMap;
 
 use super::packet::IpHeader;
 use crate::time::{SECOND, Time};
@@ -34,7 +35,7 @@ pub(crate) struct Options {
     /// Whether one read may return several datagrams (`UDP_GRO`).
     pub takes_coalesced: bool,
     /// The values of the options that the stack does not read, by their level and name.
-    pub others: BTreeMap<(i32, i32), i32>,
+    pub others: SmallMap<(i32, i32), i32>,
 }
 
 impl Default for Options {
@@ -55,7 +56,7 @@ impl Default for Options {
             user_timeout: None,
             segment_size: 0,
             takes_coalesced: false,
-            others: BTreeMap::new(),
+            others: SmallMap::new(),
         }
     }
 }

@@ -1,10 +1,11 @@
 //! What a power loss makes of the log: in the disk's own directory, or in an image of it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+
+use seedbed_support::small::{SmallMap, SmallSet};
 
 use super::{EditedFile, Entry, Log, Serial};
 use crate::disk::contents::Edit;
@@ -24,7 +25,7 @@ struct Unsynced<'a> {
 }
 
 /// The crash outcome of each operation that is not kept, by its serial number.
-type Outcomes = BTreeMap<Serial, CrashOutcome>;
+type Outcomes = SmallMap<Serial, CrashOutcome>;
 
 impl Unsynced<'_> {
     fn not_kept(&self, outcomes: Vec<CrashOutcome>) -> Outcomes {
@@ -37,13 +38,13 @@ impl Log {
     /// The edited files, except for temporary ones, which are gone in any case.
     fn lasting_files(&self) -> impl Iterator<Item = &EditedFile> {
         let moved = self.directory_operations.iter().flat_map(|entry| entry.operation.files());
-        let moved = BTreeSet::from_iter(moved.map(|file| file.identity));
+        let moved = SmallSet::from_iter(moved.map(|file| file.identity));
         let files = self.files.values();
         files.filter(move |it| moved.contains(&it.inode.identity) || it.inode.has_name())
     }
 
     fn writeback(&self) -> Writeback {
-        let mut all = BTreeMap::new();
+        let mut all = Vec::new();
         for EditedFile { edits, .. } in self.lasting_files() {
             for Entry { serial, is_durable, operation, .. } in edits {
                 let change = match operation.edit.clone() {
@@ -53,17 +54,17 @@ impl Log {
                     Edit::Extend(length) => Change::Blocks(length),
                 };
                 let (file, old_length) = (edits[0].serial as usize, operation.old_length);
-                all.insert(
+                all.push((
                     *serial,
                     Operation { file, old_length, change, is_durable: *is_durable },
-                );
+                ));
             }
         }
         for &Entry { serial, is_durable, .. } in &self.directory_operations {
             let (file, change) = (serial as usize, Change::Name);
-            all.insert(serial, Operation { file, old_length: 0, change, is_durable });
+            all.push((serial, Operation { file, old_length: 0, change, is_durable }));
         }
-        Writeback::new(all.into_values().collect(), self.model.is_journaled())
+        Writeback::new(SmallMap::from_iter(all).into_values().collect(), self.model.is_journaled())
     }
 
     fn draw(&self, seed: u64, unsynced: &Unsynced<'_>) -> Vec<CrashOutcome> {
@@ -74,19 +75,19 @@ impl Log {
     }
 
     fn unsynced(&self) -> Unsynced<'_> {
-        let (edits, mut all) = (self.lasting_files().flat_map(|it| &it.edits), BTreeMap::new());
+        let (edits, mut all) = (self.lasting_files().flat_map(|it| &it.edits), Vec::new());
         for entry in edits.filter(|entry| !entry.is_durable) {
             let shape = match entry.origin {
                 Origin::Mapping { .. } => Shape::Page,
                 _ => entry.operation.as_write().map_or(Shape::Atomic, Shape::Write),
             };
-            all.insert(entry.serial, (shape, &entry.origin));
+            all.push((entry.serial, (shape, &entry.origin)));
         }
         for entry in self.directory_operations.iter().filter(|entry| !entry.is_durable) {
-            all.insert(entry.serial, (Shape::Atomic, &entry.origin));
+            all.push((entry.serial, (Shape::Atomic, &entry.origin)));
         }
         let mut unsynced = Unsynced::default();
-        for (serial, (shape, origin)) in all {
+        for (serial, (shape, origin)) in SmallMap::from_iter(all) {
             unsynced.serials.push(serial);
             unsynced.shapes.push(shape);
             unsynced.origins.push(origin);
@@ -135,7 +136,8 @@ impl Log {
             return Vec::new();
         };
         let unsynced = self.unsynced();
-        let cuts = BTreeSet::from([(start + 1).next_multiple_of(PAGE), (end - 1) / PAGE * PAGE]);
+        let cuts =
+            SmallSet::from_iter([(start + 1).next_multiple_of(PAGE), (end - 1) / PAGE * PAGE]);
         let image = |length| {
             let mut outcomes = vec![CrashOutcome::Kept; unsynced.shapes.len() - 1];
             outcomes

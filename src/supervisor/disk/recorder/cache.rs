@@ -1,11 +1,13 @@
 //! Keeps the log in step with the pages that no system call shows: mapped ones, and lost ones.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
 use std::{fs, io};
+
+use seedbed_support::small::SmallMap;
+use seedbed_support::sorting::CompactSort;
 
 use super::{Recorder, Sync, Unlogged};
 use crate::disk::contents::{Edit, Undo};
@@ -94,7 +96,7 @@ impl Recorder {
             Scope::LastWrite(_) => return,
         };
         // The order of identities differs from run to run.
-        files.sort_unstable_by_key(|file| self.mapped.get(file).map(|it| it.number));
+        files.compact_sort_by_key(|file| self.mapped.get(file).map(|it| it.number));
         files.into_iter().for_each(|file| self.log_mapped_writes_in(file, &bytes));
     }
 
@@ -156,7 +158,7 @@ impl Recorder {
     /// `image`, without those pages of failed syncs for which `is_evicted` says so.
     fn with_evictions(&self, mut image: Image, is_evicted: &mut dyn FnMut() -> bool) -> Image {
         // The order of identities differs from run to run.
-        let files = BTreeMap::from_iter(self.lost_pages.iter().map(|it| (it.1.serial, it)));
+        let files = SmallMap::from_iter(self.lost_pages.iter().map(|it| (it.1.serial, it)));
         for (file, lost) in files.into_values() {
             let starts = Vec::from_iter(lost.on_disk.keys().copied().filter(|_| is_evicted()));
             let mut hasher = DefaultHasher::new();

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use nix::Result;
+use seedbed_support::small::SmallMap;
 
 use super::code::{Code, Entry, Found};
 use super::optimisation::Optimisation;
@@ -66,7 +67,7 @@ pub(in crate::linux) struct Executable {
     /// How often the `observed` candidates have come to need their breakpoints again.
     renewals: u32,
     sharing: Sharing,
-    symbols: BTreeMap<Arc<Path>, Arc<Symbols>>,
+    symbols: SmallMap<Arc<Path>, Arc<Symbols>>,
     plain_passes: u32,
     /// The number of synchronising passes since the last new point, new code or new process.
     stale_passes: u32,

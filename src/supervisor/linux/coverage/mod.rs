@@ -20,6 +20,7 @@ use super::tracee::Tracee;
 use crate::Site;
 use crate::preemption::SyncPoint;
 pub(super) use executable::Executable;
+use seedbed_support::small::by_insertion;
 use sharing::History;
 
 /// The instructions that the processes of one program have executed, and how threads pass them.
@@ -124,7 +125,8 @@ impl Coverage {
         let mut points = Vec::new();
         for executable in self.all().filter(|_| self.has_second_thread) {
             let first = points.len();
-            let shifted = |all: BTreeSet<usize>| all.iter().map(|index| first + index).collect();
+            let shifted =
+                |all: BTreeSet<usize>| by_insertion(all.iter().map(|index| first + index));
             points.extend(executable.sync_points().into_iter().map(|point| SyncPoint {
                 conflicts: shifted(point.conflicts),
                 neighbours: shifted(point.neighbours),

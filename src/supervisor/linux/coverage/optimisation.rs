@@ -5,7 +5,9 @@
 //! functions are compiled with the crate that uses them. The linker keeps the code of each
 //! compilation together, so the nearest evidence decides.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use seedbed_support::small::SmallSet;
 
 use crate::preemption::{crate_of, is_of_runtime};
 
@@ -20,7 +22,7 @@ enum Build {
 #[derive(Clone, Default)]
 pub(super) struct Optimisation {
     /// The crates that have some unoptimised code.
-    unoptimised: BTreeSet<String>,
+    unoptimised: SmallSet<String>,
     /// The addresses of atomic accesses outside the standard library.
     evidence: BTreeMap<u64, Build>,
 }

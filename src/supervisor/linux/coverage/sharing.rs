@@ -8,6 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use seedbed_support::small::by_insertion;
+
 use crate::linux::callers::{Callers, Context};
 use crate::preemption::{Preemption, Sample, Site, SyncPoint};
 
@@ -185,7 +187,7 @@ impl Sharing {
         }
         for point in &mut kept {
             point.conflicts =
-                point.conflicts.iter().filter_map(|index| positions[*index]).collect();
+                by_insertion(point.conflicts.iter().filter_map(|index| positions[*index]));
         }
         for path in &self.paths {
             let (mut last, mut last_with_conflict) = (None::<usize>, None);

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use nix::Result;
 use nix::time::clock_getcpuclockid;
+use seedbed_support::small::SmallMap;
 
 use super::Kernel;
 use super::scheduler::Iteration;
@@ -56,7 +57,7 @@ pub(super) struct LoopHeads {
     /// The loops of the run, during a step.
     pub of_run: Option<BusyLoops>,
     /// For the address of each breakpoint, the index of its loop among those of the run.
-    indices: BTreeMap<u64, usize>,
+    indices: SmallMap<u64, usize>,
     computation: Computation,
 }
 

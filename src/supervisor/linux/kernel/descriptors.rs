@@ -4,7 +4,7 @@
 //! So it is dropped before the process closes or replaces the original.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
@@ -18,6 +18,7 @@ use nix::unistd::Pid;
 use rustix::event::{self, PollFd, Timespec, poll};
 use rustix::io;
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
+use seedbed_support::small::SmallSet;
 
 use crate::identity::Identity;
 use crate::linux::credentials;
@@ -90,7 +91,7 @@ pub(super) struct Descriptors {
 }
 
 /// The numbers of the descriptors that the process of `thread` has open, in ascending order.
-pub(super) fn open_descriptors(thread: Pid) -> BTreeSet<i32> {
+pub(super) fn open_descriptors(thread: Pid) -> SmallSet<i32> {
     let entries = Tracee(thread).proc_path("fd").read_dir().of_tracer("access to /proc");
     let entries = entries.into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()

@@ -2,6 +2,7 @@
 
 use nix::errno::Errno;
 use nix::{Result, libc};
+use seedbed_support::sorting::CompactSort;
 
 use super::Kernel;
 use super::thread::{Action, Event, Id, Syscall, Wait};
@@ -71,7 +72,7 @@ impl Kernel {
                 waiters.push(call);
             }
         }
-        waiters.sort_by_key(|call| call.began);
+        waiters.compact_sort_by_key(|call| call.began);
         waiters.iter().take(count).map(|call| call.thread).collect()
     }
 

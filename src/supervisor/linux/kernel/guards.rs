@@ -7,6 +7,7 @@
 
 use nix::Result;
 use nix::libc::*;
+use seedbed_support::small::by_insertion;
 
 use super::syscalls::{argument_has, argument_is};
 use super::thread::Syscall;
@@ -28,7 +29,7 @@ fn low_memory() -> Option<i32> {
 /// The guarded calls for a program of this thread, which `is_moved` to fixed addresses or not.
 pub(super) fn trapped(is_moved: bool) -> Trapped {
     let options = OPTIONS.map(|option| argument_is(0, option).seccomp_rule());
-    let mut all = Trapped::from([
+    let mut all: Trapped = by_insertion([
         (SYS_prctl, options.into()),
         (SYS_fcntl, LOCK_QUERIES.map(|command| argument_is(1, command).seccomp_rule()).into()),
         (SYS_chroot, Vec::new()),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use nix::unistd::Pid;
+use seedbed_support::small::SmallMap;
 use zerocopy::FromZeros;
 
 use super::descriptors::Descriptors;
@@ -53,7 +54,7 @@ pub(super) struct Process {
     pub is_subreaper: bool,
     /// The sender and the code of each signal that was last sent to the process, by the signal's
     /// number.
-    pub signals: BTreeMap<i32, SignalInfo>,
+    pub signals: SmallMap<i32, SignalInfo>,
 }
 
 /// The tracer's changes to a process since its last `exec`.

@@ -5,10 +5,9 @@
 //! idle, so it goes on, and the caller only learns of its retries.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
-use std::collections::BTreeMap;
-
 use nix::errno::Errno;
 use nix::libc::*;
+use seedbed_support::small::SmallMap;
 
 use super::denials::IDLE_CALLS;
 use super::thread::{Id, Syscall};
@@ -50,7 +49,7 @@ impl Streak {
 
 /// The threads that have made no progress since a refusal.
 #[derive(Clone, Default)]
-pub(super) struct Retries(BTreeMap<Id, Streak>);
+pub(super) struct Retries(SmallMap<Id, Streak>);
 
 impl Retries {
     /// The name of a call that a thread has retried often.

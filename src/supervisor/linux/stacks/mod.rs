@@ -10,13 +10,13 @@ mod snapshot;
 mod unwind;
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::stack::{Frame, Stack};
 use call_frames::CallFrames;
 use debug_info::DebugInfo;
 use sections::Sections;
+use seedbed_support::small::SmallMap;
 pub(super) use snapshot::Snapshot;
 
 /// The tables of an executable or a library.
@@ -27,7 +27,7 @@ struct Object<'a> {
 
 /// The stack of each of `snapshots`.
 pub(super) fn of(snapshots: &[Snapshot]) -> Vec<Stack> {
-    let mut indices = BTreeMap::new();
+    let mut indices = SmallMap::new();
     for path in snapshots.iter().flat_map(Snapshot::files) {
         let next = indices.len();
         indices.entry(path).or_insert(next);

@@ -1,7 +1,6 @@
 //! Decodes consecutive instructions.
 
-use std::collections::BTreeMap;
-
+use seedbed_support::small::SmallMap;
 use yaxpeax_arm::armv8::a64::{Opcode, Operand, ShiftStyle};
 
 use super::Flow;
@@ -81,7 +80,7 @@ enum Value {
 }
 
 /// What `instruction` leaves in its first operand, given what is `known` of the registers.
-fn result_of(instruction: &Instruction, known: &BTreeMap<u16, Value>) -> Option<Value> {
+fn result_of(instruction: &Instruction, known: &SmallMap<u16, Value>) -> Option<Value> {
     use Operand::{Immediate, RegRegOffset, RegShift, Register, RegisterOrSP};
     let address_in = |register| match known.get(&register) {
         Some(Value::Address(address)) => Some(*address),
@@ -121,7 +120,7 @@ fn result_of(instruction: &Instruction, known: &BTreeMap<u16, Value>) -> Option<
 /// Compilers load an entry from an address that `adrp` and `add` give, add it to the address of an
 /// instruction, and jump there. This follows such values through the code, in its order in memory.
 pub fn jump_tables(start: u64, code: &[u8]) -> JumpTables {
-    let (mut found, mut known) = (JumpTables::default(), BTreeMap::new());
+    let (mut found, mut known) = (JumpTables::default(), SmallMap::new());
     for (instruction, _) in decode_all(start, code) {
         found.instructions.push(instruction.address);
         let (Operand::Register(_, first) | Operand::RegisterOrSP(_, first)) =

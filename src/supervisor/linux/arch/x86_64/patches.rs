@@ -9,7 +9,6 @@
 //! The C library's call of `clone3` is patched in the same way. Docker's filter refuses that call
 //! before the tracer sees it, so it would take virtual time only outside a container.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
@@ -19,6 +18,7 @@ use elf::endian::LittleEndian;
 use elf::section::SectionHeader;
 use elf::segment::ProgramHeader;
 use iced_x86::{Code, Decoder, DecoderOptions, Register};
+use seedbed_support::small::SmallSet;
 
 use crate::linux::arch::types::Patch;
 
@@ -82,7 +82,7 @@ impl Image {
             }
             at += 4 + length as usize;
         }
-        Some(BTreeSet::from_iter(functions).into_iter().collect())
+        Some(SmallSet::from_iter(functions).into_iter().collect())
     }
 
     /// The start of the function that contains `address`, if one of `functions` does.

@@ -15,6 +15,8 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::unistd::{Whence, lseek};
 use nix::{Result, libc};
+use seedbed_support::small::by_insertion;
+use seedbed_support::sorting::CompactSort;
 
 use super::is_generated;
 use crate::disk::path_of;
@@ -80,7 +82,8 @@ impl Kernel {
         let shown = self.shown_path(&real);
         let own = Entry { file: Some(directory.identity()), kind: libc::DT_DIR };
         let parent = shown.parent().and_then(|it| Entry::at(&self.namespace().readable(it)));
-        let mut entries = BTreeMap::from([(".".into(), own), ("..".into(), parent.unwrap_or(own))]);
+        let dots = [(".".into(), own), ("..".into(), parent.unwrap_or(own))];
+        let mut entries: BTreeMap<_, _> = by_insertion(dots);
         let is_real_process = real.starts_with("/proc");
         if is_generated(&shown) && !is_real_process {
             entries.extend(self.generated_entries(&shown));
@@ -130,7 +133,7 @@ impl Kernel {
         let entries = entries.map(|(name, it)| (offset_after(&name, is_generated), name, it));
         let mut entries = Vec::from_iter(entries);
         entries.retain(|(offset, ..)| *offset > start);
-        entries.sort_by_key(|(offset, ..)| *offset);
+        entries.compact_sort_by_key(|(offset, ..)| *offset);
         let (mut bytes, mut reached) = (Vec::new(), start);
         // Entries with the same hash can only be returned together.
         let mut groups = entries.chunk_by(|one, next| one.0 == next.0).peekable();

@@ -4,7 +4,6 @@
 //! directory, and the program opens that. So a file that stays open keeps its text until it is
 //! named again, and a write has no effect.
 
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -12,6 +11,7 @@ use std::{fs, io};
 
 use nix::errno::Errno;
 use nix::{Result, libc};
+use seedbed_support::small::SmallMap;
 
 use super::directories::Entry;
 use super::joined;
@@ -183,7 +183,7 @@ impl Kernel {
     }
 
     /// The entries of the directory `shown` in `/proc` or `/sys`.
-    pub(super) fn generated_entries(&self, shown: &Path) -> BTreeMap<OsString, Entry> {
+    pub(super) fn generated_entries(&self, shown: &Path) -> SmallMap<OsString, Entry> {
         let mut entries = Vec::<(String, u8)>::new();
         let directories =
             |ids: Vec<&Id>| Vec::from_iter(ids.iter().map(|id| (id.to_string(), libc::DT_DIR)));

@@ -11,6 +11,7 @@ use nix::fcntl::OFlag;
 use nix::poll::PollFlags;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::{Result, libc};
+use seedbed_support::small::by_insertion;
 
 use super::addresses::as_ipv6;
 use super::proxy::Proxy;
@@ -176,7 +177,7 @@ impl Sockets {
     fn hung_up(&self, ends: &Epoll) -> Result<BTreeSet<SocketId>> {
         let mut events = vec![EpollEvent::empty(); 2 * self.entries.len() + 1];
         let count = ends.wait(&mut events, EpollTimeout::ZERO).of_tracer("epoll_wait")?;
-        Ok(events[..count].iter().map(|event| SocketId(event.data())).collect())
+        Ok(by_insertion(events[..count].iter().map(|event| SocketId(event.data()))))
     }
 
     fn release_closed(&mut self) -> Result<()> {

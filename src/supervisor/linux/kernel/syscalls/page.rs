@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use seedbed_support::sorting::CompactSort;
+
 use super::notes::{Note, SECTIONS};
 use super::numbered_rows;
 use super::row::Row;
@@ -37,7 +39,7 @@ disk, and only with the fault `power-loss` or `disk-error`.
 fn names(selects: &dyn Fn(&Row) -> bool) -> String {
     let rows = TABLE.iter().filter(|row| selects(row));
     let mut names = Vec::from_iter(rows.map(|row| format!("`{}`", row.name)));
-    names.sort();
+    names.compact_sort();
     if names.is_empty() { "any other".to_owned() } else { names.join(", ") }
 }
 
