@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_support::memory_limit;
 use seedbed_support::plural::counted_as;
+use seedbed_support::small::by_insertion;
 use seedbed_support::sorting::CompactSort;
 
 use crate::memory::Interleaving;
@@ -26,7 +27,7 @@ const ALGORITHM: &str = "search";
 pub fn judge(subject: &dyn Subject, budget: u64) -> Verdict {
     let places: Vec<usize> = (0..subject.size()).collect();
     let mut history = PreparedHistory::new(subject, &places);
-    let mut parts: BTreeSet<u32> = history.calls.iter().map(|call| call.part).collect();
+    let mut parts: BTreeSet<u32> = by_insertion(history.calls.iter().map(|call| call.part));
     if parts.contains(&NONE) {
         parts.clear();
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use seedbed_histories::history::History;
 use seedbed_histories::object::Object;
+use seedbed_support::small::by_insertion;
 
 use crate::subject::{Subject, Typed};
 
@@ -63,7 +64,7 @@ pub fn respects_sessions(subject: &dyn Subject, order: &[usize]) -> Result<(), S
         answers(call).map_err(|wrong| format!("call {call} {wrong}"))?;
     }
     let sessions = (0..places.len()).map(|call| (subject.span(call).session, call));
-    let (mut latest, last) = (BTreeMap::new(), sessions.collect::<BTreeMap<_, _>>());
+    let (mut latest, last) = (BTreeMap::new(), by_insertion::<BTreeMap<_, _>, _>(sessions));
     for (call, place) in places.iter().enumerate() {
         let span = subject.span(call);
         match (span.returned, place) {

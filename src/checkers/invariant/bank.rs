@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_histories::history::{Call, History, Value};
 use seedbed_histories::object::bank::{self, Balances};
 use seedbed_histories::object::checked_bank::{CheckedBank, Op, Ret};
+use seedbed_support::small::by_insertion;
 
 use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
@@ -83,7 +84,7 @@ fn check_reads(
     findings: &mut Findings,
 ) {
     let total = bank::sum(known);
-    let mut accounts = BTreeSet::from_iter(known.iter().map(|(account, _)| account));
+    let mut accounts: BTreeSet<_> = by_insertion(known.iter().map(|(account, _)| account));
     for call in calls {
         if let bank::Op::Transfer(from, to, _) = &call.op.plain {
             accounts.extend([from, to]);

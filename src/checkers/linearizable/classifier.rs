@@ -9,9 +9,8 @@
 //! produced. If there is no such value, or if a certificate is refuted, the general search decides.
 //! For a long history of a register, the frontier algorithm decides instead.
 
-use std::collections::BTreeSet;
-
 use seedbed_histories::object::{AbstractOp, Kind, Shortcut};
+use seedbed_support::small::SmallSet;
 
 use super::certificate::Certificate;
 use super::{contradiction, frontier, origins, pairing, priority_queue, queue, set, stack, zones};
@@ -117,7 +116,7 @@ fn by_shortcut(subject: &dyn Subject, part: &[usize]) -> Option<Decided> {
             witness::explains(subject, part, &order).is_ok().then_some(Decided::Order(order))
         }
         Shortcut::Contradiction(calls, why) => {
-            let calls = BTreeSet::from_iter(calls).into_iter().map(|call| part[call]).collect();
+            let calls = SmallSet::from_iter(calls).into_iter().map(|call| part[call]).collect();
             Some(Decided::Core(Box::new(Core { calls, explanation: vec![why], ..Core::default() })))
         }
     }

@@ -6,11 +6,11 @@
 //! therefore the verdict, is the same for any number of threads.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use seedbed_support::memory_limit;
+use seedbed_support::small::SmallSet;
 use seedbed_support::sorting::SortByInteger;
 
 use super::Effort;
@@ -143,8 +143,8 @@ struct Found {
     /// For each undecided part the number of explained calls.
     undecided: Vec<usize>,
     spent: Spent,
-    procedures: BTreeSet<&'static str>,
-    refuted: BTreeSet<&'static str>,
+    procedures: SmallSet<&'static str>,
+    refuted: SmallSet<&'static str>,
 }
 
 struct Judging<'a> {
@@ -169,7 +169,7 @@ impl Judging<'_> {
                 found.spent = found.spent.max(unfinished.spent);
             }
             Decided::Core(mut core) => {
-                found.procedures = [decision.procedure].into();
+                found.procedures = SmallSet::from_iter([decision.procedure]);
                 core.algorithm = self.algorithm();
                 if let Some(stuck) = &mut core.stuck {
                     let name = |part| self.subject.numbered().part_name(part).clone();
@@ -184,7 +184,7 @@ impl Judging<'_> {
     /// The procedures that decided, in alphabetical order.
     fn algorithm(&self) -> Cow<'static, str> {
         let Found { procedures, refuted, .. } = &self.found;
-        let listed = |names: &BTreeSet<&str>| names.iter().copied().collect::<Vec<_>>().join(" + ");
+        let listed = |names: &SmallSet<&str>| names.iter().copied().collect::<Vec<_>>().join(" + ");
         match (procedures.first(), procedures.len(), refuted.is_empty()) {
             (None, ..) => Cow::default(),
             (Some(only), 1, true) => Cow::Borrowed(only),

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use seedbed_histories::object::AbstractOp;
+use seedbed_support::small::{SmallSet, by_insertion};
 
 use crate::subject::NONE;
 use crate::subject::numbered::{INITIAL, NEVER, PartHistory, TimedOp};
@@ -251,7 +252,7 @@ impl Register {
     }
 
     /// The values that the register may have before some events, as far as these can tell.
-    pub fn values_at(&self, events: Range<usize>) -> BTreeSet<u32> {
+    pub fn values_at(&self, events: Range<usize>) -> SmallSet<u32> {
         let pending = self.pending_at(events.start);
         let calls = pending.chain(self.events[events.clone()].iter().map(|(call, _)| *call));
         let steps = calls.map(|call| self.calls[call as usize].step);
@@ -300,12 +301,12 @@ impl Register {
             self.calls[*call].to >= events.start && self.calls[*call].to != usize::MAX
         });
         let (earlier, later) = order.split_at(since_write(first.map_or(order.len(), |it| it + 1)));
-        let mut suspects: BTreeSet<usize> = later.iter().copied().collect();
+        let mut suspects: BTreeSet<usize> = by_insertion(later.iter().copied());
         let until = self.events.len().min(events.end + 2 * AHEAD);
         let near = self.events[events.start..until].iter().map(|(call, _)| *call);
         suspects.extend(near.chain(self.pending_at(events.start)).map(|call| call as usize));
-        let needed: BTreeSet<u32> = suspects.iter().filter_map(|it| step(it).needs()).collect();
-        let used: BTreeSet<&usize> =
+        let needed: SmallSet<u32> = suspects.iter().filter_map(|it| step(it).needs()).collect();
+        let used: SmallSet<&usize> =
             earlier.iter().filter(|it| self.calls[**it].to == usize::MAX).collect();
         for class in self.classes.iter().filter(|it| it.counter.is_some()) {
             let members = class.members.iter().map(|call| *call as usize);
@@ -313,7 +314,7 @@ impl Register {
                 members.filter(|call| self.calls[*call].from < until && !used.contains(call));
             suspects.extend(spare.take(2));
         }
-        let written: BTreeSet<u32> = later.iter().filter_map(|it| step(it).writes()).collect();
+        let written: SmallSet<u32> = later.iter().filter_map(|it| step(it).writes()).collect();
         for class in &self.classes[self.writes..] {
             let is_near = |from| needed.contains(&from) || written.contains(&from);
             suspects.extend(

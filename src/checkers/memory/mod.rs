@@ -48,6 +48,7 @@ use std::sync::Arc;
 
 use seedbed_histories::history::{Mark, SyncKind, SystemEvent};
 use seedbed_histories::object::AbstractOp;
+use seedbed_support::small::{SmallSet, by_insertion};
 use seedbed_support::sorting::SortByInteger;
 
 use crate::subject::Subject;
@@ -311,7 +312,7 @@ impl Memory {
             accesses: old.iter().map(|before| self.accesses[*before].clone()).collect(),
             sources: old.iter().map(source).collect(),
             grants: self.grants.iter().filter_map(both).collect(),
-            objects: objects.collect(),
+            objects: by_insertion(objects),
             keys: self.keys.clone(),
             values: self.values.clone(),
             guards: self.guards.clone(),
@@ -453,7 +454,7 @@ impl Names {
 
     /// Calls of unknown outcome whose session went on.
     fn detached(&self) -> impl Iterator<Item = usize> + '_ {
-        let followed: std::collections::BTreeSet<_> = self.followed.iter().copied().collect();
+        let followed: SmallSet<_> = self.followed.iter().copied().collect();
         self.unknown.iter().copied().filter(move |call| followed.contains(call))
     }
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use seedbed_support::delta::leave_out;
 use seedbed_support::limit;
+use seedbed_support::small::{SmallMap, SmallSet, by_insertion};
 
 use super::{Act, Memory};
 
@@ -53,7 +54,7 @@ const FEW: usize = 64;
 /// Removes the unused keys and sessions from `memory`, if it has many keys or sessions. Views and
 /// vector clocks take space for each of them, however small the core is.
 fn compacted(mut memory: Memory) -> Memory {
-    let numbered = |used: BTreeSet<usize>| BTreeMap::from_iter(used.into_iter().zip(0..));
+    let numbered = |used: SmallSet<usize>| SmallMap::from_iter(used.into_iter().zip(0..));
     if memory.sessions > FEW {
         let sessions = numbered(memory.accesses.iter().map(|access| access.session).collect());
         memory.sessions = sessions.len();
@@ -66,7 +67,8 @@ fn compacted(mut memory: Memory) -> Memory {
         let keys = numbered(memory.accesses.iter().map(|access| access.key).collect());
         memory.keys = Arc::new(keys.keys().map(|key| memory.keys[*key].clone()).collect());
         let guards = std::mem::take(&mut memory.guards).into_iter();
-        memory.guards = guards.filter_map(|(key, lock)| Some((*keys.get(&key)?, lock))).collect();
+        memory.guards =
+            by_insertion(guards.filter_map(|(key, lock)| Some((*keys.get(&key)?, lock))));
         for access in memory.accesses.iter_mut().filter(|access| access.act != Act::Fence) {
             access.key = keys[&access.key];
         }

@@ -16,6 +16,8 @@
 //! session has read a write, it sees all writes that come before that write: no later read returns
 //! a value that one of those writes overwrote.
 
+use seedbed_support::small::by_insertion;
+
 use super::definition::{Fast, Judge, Model};
 use crate::memory::{
     self, Because, Edge, Memory, Source, View, Views, neighbours, program_order, returns,
@@ -84,7 +86,8 @@ pub(super) fn in_order(memory: &Memory, order: &[Edge]) -> Views {
 
 /// Whether an access comes after one of some others by a path of edges.
 fn follows(edges: &[Edge], access: usize, others: impl Fn(usize) -> bool) -> bool {
-    let (mut open, mut seen) = (vec![access], std::collections::BTreeSet::from([access]));
+    let mut open = vec![access];
+    let mut seen: std::collections::BTreeSet<_> = by_insertion([access]);
     while let Some(at) = open.pop() {
         for edge in edges.iter().filter(|edge| edge.to == at) {
             if others(edge.from) {

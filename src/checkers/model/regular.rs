@@ -15,6 +15,8 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_support::small::by_insertion;
+
 use super::definition::{Fast, Judge, Model, Need};
 use crate::memory::{Memory, Source, View, Views, real_time};
 
@@ -83,7 +85,7 @@ struct Span {
 /// precede.
 fn can_be_sorted(spans: &[Span]) -> bool {
     let ordered = |of: fn(&Span) -> u64| -> BTreeSet<(u64, usize)> {
-        spans.iter().enumerate().map(|(at, span)| (of(span), at)).collect()
+        by_insertion(spans.iter().enumerate().map(|(at, span)| (of(span), at)))
     };
     let mut returned = ordered(|span| span.returned);
     let mut known = ordered(|span| span.known);

@@ -8,11 +8,11 @@
 //! numbers as variable-length integers, and texts are truncated to the space that is left. For a
 //! longer history, the page shows the 100,000 calls around the core, and says so.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use seedbed_histories::history::SystemEvent;
 use seedbed_histories::object::AbstractOp;
+use seedbed_support::small::SmallSet;
 use serde_json::json;
 
 use crate::calls::Calls;
@@ -158,7 +158,7 @@ fn page(
     processes.dedup();
     let longest = (TEXTS / calls.len().max(1)).min(LONGEST);
     // The calls of the core may have longer texts.
-    let members: BTreeSet<usize> = core.iter().take(FULL_TEXTS).copied().collect();
+    let members: SmallSet<usize> = core.iter().take(FULL_TEXTS).copied().collect();
     let of_core = CORE_TEXTS.checked_div(rows.len()).unwrap_or(0).max(LONGEST);
     let room = |call: usize| if members.contains(&call) { of_core } else { longest };
     let texts = shown.clone().map(|call| text(subject, call, room(call)));
@@ -223,7 +223,7 @@ fn cycle_members(rows: &[Row], first: usize) -> Vec<serde_json::Value> {
 /// The names of the keys, and for each call its key's number from 1, or 0. Nothing without keys.
 fn keys(subject: &dyn Subject, shown: Range<usize>) -> (Vec<String>, Vec<u64>) {
     let history = subject.numbered();
-    let parts = BTreeSet::from_iter(shown.clone().filter_map(|call| history.part_of(call)));
+    let parts = SmallSet::from_iter(shown.clone().filter_map(|call| history.part_of(call)));
     let parts = Vec::from_iter(parts.into_iter().take(MOST_KEYS));
     let number = |call| parts.binary_search(&history.part_of(call)?).ok();
     let numbers =

@@ -5,13 +5,14 @@
 //! sequential consistency. For sequential consistency, a call that becomes unconstrained is also
 //! removed from program order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::slice;
 use std::time::Instant;
 
 use seedbed_histories::object::Visit;
 use seedbed_support::delta::leave_out;
 use seedbed_support::limit;
+use seedbed_support::small::SmallSet;
 use seedbed_support::sorting::CompactSort;
 
 use super::{Constraint, FIRST, Limits, Machine, PreparedCall};
@@ -322,7 +323,7 @@ impl<'a, S: Refute<'a>> Shrinking<'a, S> {
     fn leave_one_part(&mut self) {
         let left = self.left();
         let part = |call: &usize| self.calls[*call].part;
-        let parts: BTreeSet<u32> = left.iter().map(part).collect();
+        let parts: SmallSet<u32> = left.iter().map(part).collect();
         if parts.len() < 2 || parts.contains(&NONE) {
             return;
         }

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_support::small::SmallSet;
+
 use super::anomaly::steps_of_link;
 use super::checker::Checker;
 use super::flaws::Tally;
@@ -140,7 +142,7 @@ impl Census<'_> {
             steps_of_link(history, cycle.iter().find(|link| link.why == why)?)[end]
         };
         let saw_first = step(Why::Wr, 1) < step(Why::Rw, 0);
-        let members = BTreeSet::from_iter(cycle.iter().map(|link| link.from));
+        let members = SmallSet::from_iter(cycle.iter().map(|link| link.from));
         let is_forbidden = |level: &Level| shape.is_forbidden(*level, &cycle, saw_first);
         if members.len() < cycle.len().max(2) || !self.levels.iter().any(is_forbidden) {
             return;

@@ -1,8 +1,6 @@
 //! Import of transactional histories: Elle's events in any event format, the lines of Plume and
 //! AWDIT, and the JSON of dbcop. `docs/transactions.md` describes the formats.
 
-use std::collections::BTreeMap;
-
 use seedbed_formats::edn::{Form, emit_str};
 use seedbed_formats::event::{Event, Kind, Process};
 use seedbed_formats::files::{Files, ImportError, Source};
@@ -11,6 +9,7 @@ use seedbed_formats::operations::SkippedEvents;
 use seedbed_formats::text::{Fault, faulty, is_comment, unreadable};
 use seedbed_formats::times::Times;
 use seedbed_histories::history::Outcome;
+use seedbed_support::small::SmallMap;
 
 use super::history::{History, Keys, Map, Step, Transaction};
 use super::sessions::Sessions;
@@ -288,7 +287,7 @@ impl<'a> Events<'a> {
 
     /// The transactions that never ended have an unknown outcome. Returns what was skipped.
     fn finish(mut self) -> Result<SkippedEvents, Fault> {
-        let open = BTreeMap::from_iter(std::mem::take(&mut self.open));
+        let open = SmallMap::from_iter(std::mem::take(&mut self.open));
         open.into_iter().try_for_each(|(process, begin)| self.end(process, Some(begin), None))?;
         self.times.check().map(|()| self.others)
     }

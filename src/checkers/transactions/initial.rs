@@ -3,10 +3,11 @@
 //! A read of that value observed the initial state, unless some transaction also writes the value.
 //! Then the read is ambiguous.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use seedbed_formats::edn::{self, Form};
 use seedbed_histories::history::Outcome;
+use seedbed_support::small::SmallMap;
 
 use super::history::{History, Step};
 
@@ -17,7 +18,7 @@ impl History {
     pub fn begin_with(&mut self, initial: &Form, nil_is_initial: bool) {
         // In JSON the keys of a map are texts, so `"1"` names the key 1, and `"x"` the key `:x`.
         let named = |(key, value): (Form, Form)| (key.name(), value);
-        let values = initial.entries().map(|all| BTreeMap::from_iter(all.into_iter().map(named)));
+        let values = initial.entries().map(|all| SmallMap::from_iter(all.into_iter().map(named)));
         let mut without_nil = BTreeSet::new();
         for key in 0..self.keys.values.len() as u32 {
             let value = values.as_ref().map_or(Some(initial), |values| {

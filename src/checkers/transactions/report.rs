@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use seedbed_histories::history::Outcome;
 use seedbed_support::memory_limit::{self, NO_MEMORY};
+use seedbed_support::small::{SmallSet, by_insertion};
 use seedbed_support::spelling::{closest, hint};
 
 use super::anomaly::{Finding, Violations};
@@ -61,7 +62,7 @@ impl History {
     pub fn garbage(&self) -> Option<(String, Vec<String>)> {
         let write =
             |step: &Step| if let Step::Write(key, it) = step { Some((*key, *it)) } else { None };
-        let written = BTreeSet::from_iter(self.steps.iter().filter_map(write));
+        let written = SmallSet::from_iter(self.steps.iter().filter_map(write));
         let (key, value) =
             self.with(Outcome::Ok).flat_map(|it| self.steps_of(it)).find_map(|step| {
                 let Step::Read(key, at) = step else { return None };
@@ -85,7 +86,7 @@ impl History {
         };
         Judgement {
             operations: counted().count(),
-            processes: BTreeSet::from_iter(counted().map(|it| it.process)).len(),
+            processes: by_insertion::<BTreeSet<_>, _>(counted().map(|it| it.process)).len(),
             ..Judgement::unknown(&self.file, object, models.iter().map(meaning).collect())
         }
     }

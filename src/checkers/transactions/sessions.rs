@@ -1,7 +1,6 @@
 //! The formats that have sessions but no timestamps: the lines of Plume and AWDIT, and the JSON of
 //! dbcop.
 
-use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::ops::Range;
 
@@ -11,6 +10,7 @@ use seedbed_formats::text::{
     Fault, LineReader, faulty, is_comment, skip_leading_comments, unreadable,
 };
 use seedbed_histories::history::Outcome;
+use seedbed_support::small::SmallSet;
 use seedbed_support::sorting::SortByInteger;
 use serde::Deserialize;
 
@@ -171,7 +171,7 @@ impl Sessions {
     }
 
     /// The keys to which a committed transaction writes 0.
-    fn keys_with_written_zero(&self) -> BTreeSet<Code> {
+    fn keys_with_written_zero(&self) -> SmallSet<Code> {
         let zeros = self.steps.iter().filter(|step| step.writes && step.value == 0);
         let zeros = zeros.filter(|step| self.transactions[step.transaction as usize].is_committed);
         zeros.map(|step| step.key).collect()

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_support::small::by_insertion;
+
 use super::history::Map;
 use super::versions::Pair;
 
@@ -67,7 +69,7 @@ impl Trail {
     /// opposite of that guess, which is now forced; `None` if the conflict depends on no guess.
     pub fn backjump(&mut self, mut conflict: Reason) -> Option<Decision> {
         conflict.retain(|index| self.depends_on_guess(*index));
-        let mut causes = BTreeSet::from_iter(conflict);
+        let mut causes: BTreeSet<_> = by_insertion(conflict);
         while let Some(reason) = &self.decisions[*causes.last()? as usize].reason {
             causes.pop_last();
             causes.extend(reason);

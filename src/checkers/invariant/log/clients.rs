@@ -1,9 +1,10 @@
 //! Follows each process through its calls: its sends go forward, and its polls leave nothing out.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use seedbed_histories::history::Outcome;
 use seedbed_histories::object::log::{Atom, Op, Step};
+use seedbed_support::small::SmallSet;
 
 use super::messages::{Logs, sends};
 use super::partition::Position;
@@ -52,7 +53,7 @@ impl Client {
             (Op::Steps(_), Outcome::Ok) if !self.is_subscribed => self.polled.extend(reached),
             (Op::Steps(_), _) if !call.op.polls() => (),
             (Op::Assign { keys, seeks }, Outcome::Ok) => {
-                let kept = BTreeSet::from_iter(keys.iter().filter_map(|key| logs.keys.find(&key)));
+                let kept = SmallSet::from_iter(keys.iter().filter_map(|key| logs.keys.find(&key)));
                 self.polled.retain(|key, _| !seeks && kept.contains(key));
                 self.is_subscribed = false;
             }

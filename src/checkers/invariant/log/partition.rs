@@ -1,5 +1,7 @@
 //! The offsets and the messages of one key.
 
+use seedbed_support::sorting::SortByInteger;
+
 use super::report::{Message, Report};
 
 /// What shows that a message is in a log.
@@ -79,7 +81,7 @@ impl Partition {
         let mut sightings = std::mem::take(&mut self.sightings);
         let mut unseen = Vec::new();
         let highest_poll = sightings.iter().rfind(|seen| seen.source == Source::Poll).copied();
-        sightings.sort_by_key(|seen| seen.id);
+        sightings.sort_by_integer(|seen| u64::from(seen.id));
         for same in sightings.chunk_by(|one, next| one.id == next.id) {
             let Sighting { id, sends, call, .. } = same[0];
             let message = messages[id as usize];
