@@ -12,6 +12,8 @@ use std::ops::RangeInclusive;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
+use seedbed_support::small::by_insertion;
+use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
 use crate::protocol::named_fault::{ANY_SERIES, FaultId, FaultPoint};
@@ -156,7 +158,7 @@ impl Plan {
         let tears = some_of(rng, torn);
         let crashes = some_of(rng, budget.crashes - tears);
         let mut tears: Vec<_> = (0..tears).map(|_| below(rng, steps)).collect();
-        tears.sort_unstable_by(|a, b| b.cmp(a));
+        tears.compact_sort_by(|a, b| b.cmp(a));
         for (fault, count) in [
             (Planned::Crash, crashes),
             (Planned::Pause, some_of(rng, budget.pauses)),
@@ -213,7 +215,7 @@ impl Plan {
     /// Replaces the crashes, pauses, partitions and jumps. `None` is a crash within a step.
     fn replace_faults(&mut self, faults: impl Iterator<Item = (u64, Option<Planned>)>) {
         use Planned::*;
-        let mut by_step = BTreeMap::from_iter(self.by_step.drain(..));
+        let mut by_step: BTreeMap<_, _> = by_insertion(self.by_step.drain(..));
         by_step
             .values_mut()
             .for_each(|due| due.retain(|it| matches!(it, Join | RareTimer | Cancel)));
@@ -233,7 +235,7 @@ impl Plan {
         if instance.layers().faults.is_empty() {
             return self;
         }
-        let mut by_step = BTreeMap::from_iter(self.by_step.drain(..));
+        let mut by_step: BTreeMap<_, _> = by_insertion(self.by_step.drain(..));
         let layers = instance.layers();
         let budgets = NamedBudgets::of(layers, instance.settings());
         for fault in layers.fault_ids().filter(|fault| layers.is_possible(*fault)) {

@@ -8,6 +8,7 @@ use std::hash::Hasher;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
+use seedbed_support::small::{SmallSet, by_insertion};
 use serde::{Deserialize, Serialize};
 
 use crate::world::Instance;
@@ -85,12 +86,10 @@ impl Tally {
             faulty: found.faulty,
             changed_by_faults: found.changed_by_faults,
             has_changed,
-            faults: found
-                .faults
-                .into_iter()
-                .map(|(kind, count)| (kind.to_owned(), count))
-                .collect(),
-            marks: found.marks.into_iter().map(str::to_owned).collect(),
+            faults: by_insertion(
+                found.faults.into_iter().map(|(kind, count)| (kind.to_owned(), count)),
+            ),
+            marks: by_insertion(found.marks.into_iter().map(str::to_owned)),
             nondeterministic: found.nondeterministic,
             clock_use: instance.machine.clock_use() as u8,
             depends_on_horizon: instance.machine.depends_on_horizon(),
@@ -136,7 +135,7 @@ pub fn sum(
         if start != next || end.checked_sub(start) != Some(tally.digests.len() as u64) {
             return lacks(next);
         }
-        let again = BTreeSet::from_iter(tally.seeds.clone().take(1).chain(tally.failed.clone()));
+        let again = SmallSet::from_iter(tally.seeds.clone().take(1).chain(tally.failed.clone()));
         let again = Vec::from_iter(again);
         let places = SimulateOptions { seeds: 0..again.len() as u64, ..options.clone() };
         let mut parts = Vec::new();

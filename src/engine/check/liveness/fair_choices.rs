@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use seedbed_support::small::by_insertion;
+
 use super::fairness::{Obligation, Outcome};
 use super::graph::{Edge, Graph, State};
 
@@ -27,7 +29,7 @@ impl Banned {
                 let inner = Vec::from_iter(
                     edges.filter(|(from, it)| is_member[it.to as usize] && goes(*from, it)),
                 );
-                let taken = BTreeSet::from_iter(
+                let taken: BTreeSet<_> = by_insertion(
                     inner.iter().filter_map(|(_, it)| graph.fairness.outcome(it.step)),
                 );
                 for (from, edge) in inner {
@@ -65,8 +67,8 @@ pub fn omitted(graph: &Graph<'_>, begin: State, cycle: &[Edge]) -> BTreeSet<Outc
         return BTreeSet::new();
     }
     let sources = std::iter::once(begin).chain(cycle.iter().map(|edge| edge.to));
-    let mut all =
-        BTreeSet::from_iter(sources.zip(cycle).flat_map(|(from, it)| offered(graph, from, it)));
+    let mut all: BTreeSet<_> =
+        by_insertion(sources.zip(cycle).flat_map(|(from, it)| offered(graph, from, it)));
     for taken in cycle.iter().filter_map(|edge| graph.fairness.outcome(edge.step)) {
         all.remove(&taken);
     }

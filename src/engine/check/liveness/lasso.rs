@@ -7,7 +7,10 @@
 //! follows them. So they do not depend on how the graph is numbered.
 
 use std::cell::RefCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
+
+use seedbed_support::small::SmallSet;
+use seedbed_support::sorting::CompactSort;
 
 use crate::check::Stop;
 use crate::check::space::Livelock;
@@ -181,7 +184,7 @@ impl<'a> LivenessChecker<'a> {
         self.graph.obligations_of(state).any(|pending| pending == obligation)
     }
 
-    fn obligations(&self, state: State) -> BTreeSet<Obligation> {
+    fn obligations(&self, state: State) -> SmallSet<Obligation> {
         self.graph.obligations_of(state).collect()
     }
 
@@ -280,7 +283,7 @@ impl<'a> LivenessChecker<'a> {
         let words =
             |obligation: &Obligation| self.graph.fairness.action(*obligation).words(machine);
         let mut pending: Vec<_> = self.obligations(begin).into_iter().collect();
-        pending.sort_by_cached_key(words);
+        pending.compact_sort_by_key(words);
         while let Some(obligation) = pending.first().copied() {
             let done = |from, edge: &Edge| self.discharges(edge, obligation) && stays(from, edge);
             let near = near(&|state| {

@@ -7,12 +7,12 @@
 //! number by creating its file, which only one process can do. The header names the levels of
 //! earlier runs that the run continues, and no run changes the files of another one.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use seedbed_support::small::SmallSet;
 use serde::{Deserialize, Serialize};
 
 use super::program::Program;
@@ -138,7 +138,7 @@ impl Checkpoint {
         (self.levels.len(), self.runs)
     }
 
-    fn files(&self) -> Result<BTreeSet<FileName>, String> {
+    fn files(&self) -> Result<SmallSet<FileName>, String> {
         let entries = fs::read_dir(&self.folder)
             .map_err(|error| format!("{} can't be read: {error}", self.folder.display()))?;
         let name = |entry: fs::DirEntry| FileName::parse(entry.file_name().to_str()?);
@@ -148,7 +148,7 @@ impl Checkpoint {
     /// Takes the levels of the latest run of this search and this program that has any.
     fn choose_run(
         &mut self,
-        files: &BTreeSet<FileName>,
+        files: &SmallSet<FileName>,
         is_outdated: IsOutdated<'_>,
     ) -> Result<(), String> {
         let mut other_search = None;

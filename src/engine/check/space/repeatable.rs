@@ -24,10 +24,11 @@
 //! and another step of the search's own puts a batch in flight once more.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use seedbed_support::small::SmallSet;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
@@ -261,7 +262,7 @@ impl Repeatable {
                 && !world.waiting.flights.contains(&copy_of(flag))
         };
         let batches = world.waiting.flights.iter().filter(lacks).map(|flag| flag.wait.hi);
-        let batches = batches.collect::<BTreeSet<u32>>().into_iter();
+        let batches = batches.collect::<SmallSet<u32>>().into_iter();
         let discard = self.without_old_copies(world).map(|_| SearchStep::DiscardOldCopies);
         let steps = batches.map(SearchStep::RepeatBatch).chain(discard);
         steps.map(|step| Transition::from(step.encode())).collect()

@@ -21,6 +21,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::small::by_insertion;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
@@ -119,7 +120,7 @@ impl Queues {
                     Item::Segment(messages) if has_too_many => join_segment(queue, messages),
                     Item::Segment(messages) => push_segment(queue, messages),
                     Item::Single(msg) if has_too_many && copies[&msg] > 1 => {
-                        join_segment(queue, BTreeSet::from([msg]));
+                        join_segment(queue, by_insertion([msg]));
                     }
                     Item::Single(_) => queue.push(item),
                 }

@@ -1,8 +1,9 @@
 //! What may grow for ever if a search does not end: the state of a node, or the number of messages
 //! on a link.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Display};
+
+use seedbed_support::small::SmallMap;
 
 use crate::world::value::{difference, parse};
 
@@ -64,7 +65,7 @@ pub fn busiest_link<M, L: Ord>(
         if busiest.as_ref().is_some_and(|(most, _)| flights.len() < *most) {
             continue;
         }
-        let mut links = BTreeMap::new();
+        let mut links = SmallMap::new();
         for flight in flights {
             *links.entry(link_of(flight)).or_insert(0) += 1;
         }

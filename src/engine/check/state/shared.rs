@@ -1,9 +1,10 @@
 //! What all threads of a search share.
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use seedbed_support::small::SmallSet;
 
 use crate::check::reduce::Reductions;
 use crate::check::space::{Space, repeatable};
@@ -84,7 +85,7 @@ impl Shared {
             has_connections: instance.has_connections(),
             sends_again: AtomicBool::new(false),
             has_endless_queue: AtomicBool::new(false),
-            liveness: marks.collect::<BTreeSet<_>>().into_iter().collect(),
+            liveness: marks.collect::<SmallSet<_>>().into_iter().collect(),
             needs_quiescence: instance.needs_quiescence(),
             threads: options.threads,
             bytes_max: options.bytes_max,

@@ -13,6 +13,7 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
+use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
 use crate::simulate::faults::{below, chance, pick};
@@ -40,7 +41,7 @@ impl Pct {
         let threads = nodes * nodes + 2 * nodes + clients + 2;
         let count = [1, 2, 4, 8][pick(rng, 4)];
         let mut change_points = Vec::from_iter((0..count).map(|_| below(rng, steps)));
-        change_points.sort_unstable_by(|one, other| other.cmp(one));
+        change_points.compact_sort_by(|one, other| other.cmp(one));
         let mut pct = Pct {
             extent,
             priorities: (0..threads).map(|_| rng.next_u32().into()).collect(),

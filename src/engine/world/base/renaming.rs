@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use seedbed_support::small::{SmallSet, by_insertion};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -27,9 +28,9 @@ impl Renaming {
     /// # Panics
     /// If an id occurs twice or is out of range.
     pub fn new(nodes: Vec<NodeId>, clients: Vec<u16>) -> Self {
-        let names: BTreeSet<_> = nodes.iter().map(|node| node.index()).collect();
+        let names: SmallSet<_> = nodes.iter().map(|node| node.index()).collect();
         assert!(names.into_iter().eq(0..nodes.len()), "{nodes:?} is not a permutation of node ids");
-        let names: BTreeSet<_> = clients.iter().map(|n| usize::from(*n)).collect();
+        let names: SmallSet<_> = clients.iter().map(|n| usize::from(*n)).collect();
         assert!(
             names.into_iter().eq(0..clients.len()),
             "{clients:?} is not a permutation of client ids"
@@ -120,12 +121,12 @@ impl Renaming {
 
     /// Returns the image of a set of call ids.
     pub fn calls(&self, calls: &BTreeSet<CallId>) -> BTreeSet<CallId> {
-        calls.iter().map(|call| self.call(*call)).collect()
+        by_insertion(calls.iter().map(|call| self.call(*call)))
     }
 
     /// Returns the image of a set of node ids.
     pub fn nodes(&self, nodes: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
-        nodes.iter().map(|node| self.node(*node)).collect()
+        by_insertion(nodes.iter().map(|node| self.node(*node)))
     }
 
     /// Returns a copy of `value` in which every node id and process id is replaced by its image.

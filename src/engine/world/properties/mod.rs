@@ -6,11 +6,12 @@ mod evidence;
 pub use at_quiescence::{AtQuiescence, unsettled};
 pub use evidence::{Evaluations, PropertyEvidence, RunEvidence, Unit};
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use seedbed_checkers::verdict::Verdict as HistoryVerdict;
+use seedbed_support::small::SmallMap;
 
 use crate::process::growth::Announcing;
 use crate::protocol::NodeId;
@@ -37,7 +38,7 @@ pub struct Evaluator {
     /// The verdict on each distinct history.
     histories: Mutex<Announcing<HashMap<Arc<Record>, HistoryResult>>>,
     /// For each property of histories, by its index, the counts of those that it allows.
-    evaluations: Mutex<BTreeMap<usize, Evaluations>>,
+    evaluations: Mutex<SmallMap<usize, Evaluations>>,
     /// Worlds that reach quiescence without a violation, and after how many rounds.
     resting: Mutex<DigestMap<World, usize>>,
     undecided: AtomicU64,

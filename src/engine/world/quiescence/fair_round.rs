@@ -1,5 +1,7 @@
 //! A fair round: every message in flight arrives, and every armed timer fires when it is due.
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::NodeId;
 use crate::world::base::Interval;
 use crate::world::step::{Transition, TransitionKind};
@@ -232,7 +234,7 @@ impl<I: Interpreter> Settling<I> {
             }
         }
         for preempted in scheduler.obligations.iter().filter(|it| it.was_preempted) {
-            due.sort_by_key(|timer| *timer != preempted.timer);
+            due.compact_sort_by_key(|timer| *timer != preempted.timer);
         }
         self.steps_left = self.steps_left.saturating_sub(due.len());
         for timer in due.drain(..) {
