@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use seedbed_support::sorting::CompactSort;
 use serde_json::Value;
 
 const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/programs/broadcast.go");
@@ -64,7 +65,7 @@ impl Measurement {
     }
 
     fn median(mut all: Vec<Measurement>) -> Option<Measurement> {
-        all.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
+        all.compact_sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
         all.into_iter().nth(ROUNDS / 2)
     }
 

@@ -1,6 +1,5 @@
 //! The course of a crash test: its setup, its controls, the search of all states, and its report.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -8,6 +7,7 @@ use seedbed_supervisor::disk::Uncovered;
 use seedbed_supervisor::local::{Devices, backdate_directory};
 use seedbed_support::output::FAILURES;
 use seedbed_support::plural::counted;
+use seedbed_support::small::SmallMap;
 
 use super::checker::Checks;
 use super::evidence::{Controls, advice_on_tmp};
@@ -95,7 +95,7 @@ fn failures(
 ) -> Result<Vec<Failure>, String> {
     let groups = std::mem::take(&mut findings.groups).into_values();
     let ranked = groups.map(|group| ((group.example.id.harshness(), group.example.id), group));
-    let mut groups = Vec::from_iter(BTreeMap::from_iter(ranked).into_values());
+    let mut groups = Vec::from_iter(SmallMap::from_iter(ranked).into_values());
     if !groups.is_empty() {
         scratch::remove(options.out);
     }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use seedbed_supervisor::disk::{Uncovered, copy_directory, digest_of_directory, set_modified};
+use seedbed_support::small::SmallSet;
 
 use super::Fault;
 use super::calls::Call;
@@ -63,7 +64,7 @@ fn crossing(way: &Uncovered) -> Option<String> {
 impl Controls<'_> {
     /// Runs the check with all promises in a copy of the machine's folder `root`, in which the
     /// files `garbled` are garbage. Their paths are as in calls.
-    fn check_in_copy(&self, root: &Path, garbled: &BTreeSet<&String>) -> Result<Ending, String> {
+    fn check_in_copy(&self, root: &Path, garbled: &SmallSet<&String>) -> Result<Ending, String> {
         let copy = self.states.workload.new_root();
         copy_directory(root, &copy, &[]).map_err(uncopied)?;
         let files = garbled.iter().map(|path| match path.strip_prefix('/') {
@@ -80,7 +81,7 @@ impl Controls<'_> {
     /// Fails unless the check passes without a fault. If it is to be crashed, it must pass twice.
     pub fn require_pass(&self) -> Result<(), String> {
         let States { workload, recording, .. } = self.states;
-        let ending = self.check_in_copy(self.end, &BTreeSet::new())?;
+        let ending = self.check_in_copy(self.end, &SmallSet::new())?;
         if !ending.is_success() {
             let mut advice = advice_on_tmp(&recording.calls, "\n");
             if recording.uses_shared_memory {
@@ -102,7 +103,7 @@ impl Controls<'_> {
         if let Some(excess) = run.excess {
             return Err(format!("the recovery can't be crashed, because the check {excess}"));
         }
-        match self.check_in_copy(&checked, &BTreeSet::new())? {
+        match self.check_in_copy(&checked, &SmallSet::new())? {
             ending if ending.is_success() => Ok(()),
             ending => Err(format!(
                 "a crash in the recovery needs a check that can run again in what it leaves. \
@@ -119,7 +120,7 @@ impl Controls<'_> {
         let prepared = self.states.workload.prepared;
         let digests =
             |root: &Path| [FOLDER, TMP].map(|name| digest_of_directory(&root.join(name)).ok());
-        let paths = BTreeSet::from_iter(calls.iter().flat_map(Call::paths));
+        let paths = SmallSet::from_iter(calls.iter().flat_map(Call::paths));
         if paths.is_empty() && digests(self.end) == digests(prepared) {
             let reason = "the command writes no file in its folder";
             return Ok(Some(Verdict::vacuous(Skip::NoWriteSucceeds, reason)));
@@ -128,7 +129,7 @@ impl Controls<'_> {
                           stored something";
             return Ok(Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason)));
         }
-        if self.check_in_copy(prepared, &BTreeSet::new())?.is_success() {
+        if self.check_in_copy(prepared, &SmallSet::new())?.is_success() {
             if self.check_in_copy(self.end, &paths)?.is_success() {
                 let reason = format!(
                     "the check can't fail: it passes if all that the command writes is lost, and \

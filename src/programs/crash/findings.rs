@@ -9,6 +9,7 @@ use std::thread;
 
 use seedbed_supervisor::local::{Tracer, with_tracer};
 use seedbed_support::interrupt::interrupted;
+use seedbed_support::small::SmallSet;
 
 use super::checker::{Checked, Checker, Checks, Shortcuts};
 use super::failure::Cause;
@@ -28,7 +29,7 @@ type Answer = (State, Result<Checked, String>);
 
 /// What tells one failure from another: how the check ends, and the lines that it prints, without
 /// numbers.
-type Symptom = (String, BTreeSet<String>);
+type Symptom = (String, SmallSet<String>);
 
 /// The states in which the check fails with one symptom.
 pub struct Group {

@@ -4,9 +4,10 @@
 //! states are spread over the kinds of recovery that show there.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use seedbed_supervisor::local::Tracer;
+use seedbed_support::small::SmallSet;
 
 use super::states::{Position, Series, States};
 use super::{Fault, calls};
@@ -29,7 +30,7 @@ pub fn sample(
     while distinct.len() > test.recoveries.saturating_mul(OBSERVED_PER_STATE) {
         distinct.swap_remove(random.index(distinct.len()));
     }
-    let (observed, mut kinds) = (BTreeSet::from_iter(distinct), BTreeMap::<_, Vec<_>>::new());
+    let (observed, mut kinds) = (SmallSet::from_iter(distinct), BTreeMap::<_, Vec<_>>::new());
     states.visit(tracer, Series::Plain, &mut |candidate| {
         let position = candidate.id.position;
         if observed.contains(&position) {
@@ -38,21 +39,25 @@ pub fn sample(
                 states.workload.run(tracer, (state.as_recovery(), Fault::Crash), &mut |_| GO_ON)?;
             scratch::remove(&state.root);
             if run.ending.is_success() && run.excess.is_none() && !run.calls.is_empty() {
-                let kind = BTreeSet::from_iter(calls::keys(&run.calls));
+                let kind = SmallSet::from_iter(calls::keys(&run.calls));
                 kinds.entry(kind).or_default().push((state.promises.len(), position));
             }
         }
         GO_ON
     })?;
-    let mut ranked = BTreeSet::new();
+    let mut ranked = Vec::new();
     for (points, mut members) in kinds {
         // The first state of a kind has the most promises to break, and the mildest fault.
         let merit = |index: &usize| (members[*index].0, Reverse(members[*index].1.fault));
         let best = (0..members.len()).max_by_key(merit).unwrap_or(0);
         for turn in 0..members.len() {
             let index = if turn == 0 { best } else { random.index(members.len()) };
-            ranked.insert((turn, Reverse(points.len()), members.swap_remove(index).1));
+            ranked.push((turn, Reverse(points.len()), members.swap_remove(index).1));
         }
     }
-    Ok(ranked.into_iter().take(test.recoveries).map(|(.., position)| position).collect())
+    Ok(SmallSet::from_iter(ranked)
+        .into_iter()
+        .take(test.recoveries)
+        .map(|(.., position)| position)
+        .collect())
 }

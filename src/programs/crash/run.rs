@@ -10,6 +10,8 @@ use std::{fs, io};
 use seedbed_supervisor::disk::{Disk, Image, Uncovered, copy_directory};
 use seedbed_supervisor::local::{Devices, Namespace, OutsideFiles, Tracer};
 use seedbed_supervisor::point::CallKind;
+use seedbed_support::small::by_insertion;
+use seedbed_support::sorting::CompactSort;
 
 use super::calls::{self, Call, CallLog, Injection};
 use super::folder::Size;
@@ -207,8 +209,8 @@ impl Workload<'_> {
         scratch::remove(&root);
         let on_host = outside.written().into_iter().chain(removed_from_tmp(&calls));
         Ok(Recording {
-            changed_on_host: on_host.collect(),
-            uncovered: disk.uncovered().into_iter().filter(is_listed).collect(),
+            changed_on_host: by_insertion(on_host),
+            uncovered: by_insertion(disk.uncovered().into_iter().filter(is_listed)),
             has_overflowed: disk.has_overflowed(),
             mapped: disk.mapped_files(),
             promises: printed,
@@ -248,12 +250,15 @@ impl Recording {
     /// has the end and the first visits to each distinct point, and fills up at random.
     pub fn moments(&self, most: usize, seed: u64) -> BTreeSet<usize> {
         let (mut visits, mut random) = (BTreeMap::<_, u64>::new(), Random::new(seed, "sample"));
-        let mut ranked = BTreeSet::new();
+        let mut ranked = Vec::new();
         for (index, key) in calls::keys(&self.calls).into_iter().enumerate() {
             let earlier = visits.entry(key).or_default();
-            ranked.insert((random.below(*earlier + 1).max((*earlier).min(1)), index));
+            ranked.push((random.below(*earlier + 1).max((*earlier).min(1)), index));
             *earlier += 1;
         }
-        ranked.into_iter().take(most).map(|(_, index)| index).chain([self.calls.len()]).collect()
+        ranked.compact_sort();
+        by_insertion(
+            ranked.into_iter().take(most).map(|(_, index)| index).chain([self.calls.len()]),
+        )
     }
 }

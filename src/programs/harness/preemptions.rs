@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 
 use seedbed_supervisor::local::Coverage;
 use seedbed_supervisor::{Preemption, Site, SiteKind};
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use super::random::Random;
@@ -268,7 +269,7 @@ impl PreemptionPoints {
     pub fn substitutes(&self, site: &Site) -> Vec<&Site> {
         let mut all = self.of_same_kind(site);
         let functions = Vec::from_iter(site.function.iter().chain(&site.callers));
-        all.sort_by_key(|own| {
+        all.compact_sort_by_key(|own| {
             let shared =
                 own.function.iter().chain(&own.callers).filter(|it| functions.contains(it));
             let similarity = (own.code ^ site.code).trailing_zeros();
@@ -293,7 +294,7 @@ impl PreemptionPoints {
         };
         let mut all =
             Vec::from_iter(self.sync.sites().chain(&self.instructions).filter(is_related));
-        all.sort_by_key(|own| Reverse(likeness(own)));
+        all.compact_sort_by_key(|own| Reverse(likeness(own)));
         all
     }
 

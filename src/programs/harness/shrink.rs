@@ -4,13 +4,13 @@
 //! run in parallel, but are accepted and paid for in their order. So the result does not depend on
 //! the number of threads.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
+use seedbed_support::small::SmallMap;
 use serde::Serialize;
 
 use super::delta::{self, Attempt};
@@ -50,7 +50,7 @@ pub enum Measure {
 }
 
 /// The size of a trace, in the measures that its kind of test has.
-pub type Size = BTreeMap<Measure, usize>;
+pub type Size = SmallMap<Measure, usize>;
 
 impl Measure {
     /// A number of this measure, as exactly as a report shows it. Times are tenths of a second.

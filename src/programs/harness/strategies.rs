@@ -5,10 +5,9 @@
 //! breakpoint. The result is a plain list of preemptions, which a trace stores and shrinking
 //! shortens.
 
-use std::collections::BTreeMap;
-
 use seedbed_supervisor::local::{SyncPoint, crate_of};
 use seedbed_supervisor::{Preemption, Site, SiteKind};
+use seedbed_support::small::SmallMap;
 
 use super::random::Random;
 
@@ -82,7 +81,7 @@ impl SyncPoints {
     /// an executor does not drown the small crate that runs on it. A point in a function that a
     /// smaller crate calls directly weighs as one of that crate, since it ends a window there.
     pub fn new(all: Vec<SyncPoint>) -> SyncPoints {
-        let mut totals = BTreeMap::<_, u64>::new();
+        let mut totals = SmallMap::<_, u64>::new();
         for point in &all {
             *totals.entry(owner(&point.site)).or_default() += weight(point, &all);
         }

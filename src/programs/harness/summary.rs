@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use seedbed_support::plural::counted;
+use seedbed_support::small::by_insertion;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -175,7 +176,7 @@ impl<T: Summarize> Summary<T> {
         report["outside_writes"] = json!(totals.outside_writes);
         // A path need not be Unicode, but a key of JSON must be.
         let digests = digests.iter().map(|(path, digest)| (path.to_string_lossy(), digest));
-        report["program_digests"] = json!(BTreeMap::from_iter(digests));
+        report["program_digests"] = json!(by_insertion::<BTreeMap<_, _>, _>(digests));
         report["run_digest"] = json!(format!("{:016x}", totals.digest));
         T::add_json(self, &mut report);
         let statistics = &mut report["statistics"];

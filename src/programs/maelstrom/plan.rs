@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::Site;
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 
 use crate::harness::aim::{Aims, Scope};
@@ -244,7 +245,7 @@ impl plan::Plan for Plan {
     }
 
     fn times(&self) -> BTreeSet<Time> {
-        let mut times = BTreeSet::from([0, self.duration]);
+        let mut times: BTreeSet<_> = by_insertion([0, self.duration]);
         times.extend(self.calls.iter().map(|call| call.time));
         times.extend(self.aims.times());
         times.extend(self.preemptions.iter().map(|preemption| preemption.time));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_support::small::SmallMap;
 use serde_json::Value;
 
 use crate::harness::random::Random;
@@ -66,7 +67,7 @@ struct OrderedStore {
     /// The latest revision of the store, which counts the requests that have tried to change it.
     revision: usize,
     /// The latest revision that each sender has observed.
-    observed: BTreeMap<Address, usize>,
+    observed: SmallMap<Address, usize>,
 }
 
 impl OrderedStore {

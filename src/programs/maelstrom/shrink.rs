@@ -4,7 +4,9 @@
 //! gets no fault that the original lacks. A run that violates a safety property is finally cut down
 //! to the causal past of its violation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use seedbed_support::small::SmallSet;
 
 use super::plan::Plan;
 use super::{Test, Trace};
@@ -112,7 +114,7 @@ fn keep_contradiction(shrinker: &mut Shrinker<'_>) {
     let run = &shrinker.best.run;
     let time = |step: usize| run.steps[step].time.saturating_sub(run.origin);
     let calls = shrinker.best.core().iter().map(|call| &run.calls[*call]);
-    let invocations = BTreeSet::from_iter(calls.clone().map(|call| time(call.invoked)));
+    let invocations = SmallSet::from_iter(calls.clone().map(|call| time(call.invoked)));
     let last = calls.map(|call| call.last_step()).max().unwrap_or(run.steps.len() - 1);
     let end = time(last) + GAP_MIN;
     shrinker.try_changes(2, &[], &|plan, number| {

@@ -14,9 +14,10 @@ mod probes;
 mod self_sends;
 mod stacks;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use seedbed_supervisor::local::{Tracer, with_tracer};
+use seedbed_support::small::SmallMap;
 
 use crate::harness::aim::Aimer;
 use crate::harness::long_faults;
@@ -144,7 +145,7 @@ struct Simulation<'a> {
     /// The highest offset that a `send` has returned in each log.
     log_ends: Offsets,
     /// The number of steps that each node and service has taken, to compare with the plan's cut.
-    steps_taken: BTreeMap<Address, usize>,
+    steps_taken: SmallMap<Address, usize>,
     /// The approximate size of `run` in memory, which is limited.
     recorded_bytes: usize,
     /// The record of the run so far.
@@ -234,7 +235,7 @@ impl Test {
             in_flight: 0,
             self_sends: SelfSends::default(),
             log_ends: Offsets::new(),
-            steps_taken: BTreeMap::new(),
+            steps_taken: SmallMap::new(),
             recorded_bytes: 0,
             run: Run { names: self.settings.node_names.first(plan.nodes), ..Run::default() },
             made: Vec::new(),

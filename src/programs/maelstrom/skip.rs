@@ -1,6 +1,6 @@
 //! The ways in which a run fails to test what its workload checks.
 
-use std::collections::BTreeSet;
+use seedbed_support::small::SmallSet;
 
 use crate::harness::settings::Workload;
 use crate::harness::verdict::{Outcome, Skip, Verdict};
@@ -50,6 +50,6 @@ fn has_read(call: &Call) -> bool {
 fn failed_final_read(run: &Run) -> Option<&Call> {
     let calls = final_calls(run);
     let readers =
-        BTreeSet::from_iter(calls.iter().filter(|call| has_read(call)).map(|call| call.client));
+        SmallSet::from_iter(calls.iter().filter(|call| has_read(call)).map(|call| call.client));
     calls.iter().find(|call| !readers.contains(&call.client))
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::Switch;
 use seedbed_supervisor::disk::PowerLoss;
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -42,7 +43,7 @@ struct Histogram(BTreeMap<u64, u64>);
 
 impl From<Vec<(u64, u64)>> for Histogram {
     fn from(pairs: Vec<(u64, u64)>) -> Histogram {
-        Histogram(pairs.into_iter().collect())
+        Histogram(by_insertion(pairs))
     }
 }
 
@@ -161,12 +162,10 @@ impl Statistics {
     /// field `added` of a request has the element, and the field `read` of a response the set.
     fn add_stable_latencies(&mut self, run: &Run, added: &str, read: &str) {
         let successful = run.workload_calls().iter().filter(|call| call.outcome() == Outcome::Ok);
-        let mut acknowledged: BTreeMap<u64, Time> = successful
-            .clone()
-            .filter_map(|call| {
+        let mut acknowledged: BTreeMap<u64, Time> =
+            by_insertion(successful.clone().filter_map(|call| {
                 Some((call.request[added].as_u64()?, run.steps[call.last_step()].time))
-            })
-            .collect();
+            }));
         for call in successful.rev().filter(|call| kind(&call.request) == "read") {
             let elements = run.response(call).and_then(|response| response.fields().get(read));
             let elements: BTreeSet<u64> = elements.unwrap_or_default();
@@ -213,7 +212,7 @@ pub fn json(totals: &Totals<Statistics>) -> Value {
         (kind, json!({ "ok": ok, "failed": fail, "unknown": info }))
     });
     let mut statistics = json!({
-        "requests": BTreeMap::from_iter(requests),
+        "requests": by_insertion::<BTreeMap<_, _>, _>(requests),
         "availability": availability,
         "latency_ms": counts.latencies.percentiles(),
         "stable_latency_ms": counts.stable_latencies.percentiles(),

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use seedbed_supervisor::network::ipv6_of;
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 
 use super::date::Date;
@@ -150,7 +151,7 @@ impl Source {
     fn file(&self) -> Result<File, String> {
         let mut file = File::parse(&self.text)?;
         file.faults =
-            file.faults.into_iter().map(|(key, it)| (key.replace('_', "-"), it)).collect();
+            by_insertion(file.faults.into_iter().map(|(key, it)| (key.replace('_', "-"), it)));
         self.set.iter().try_for_each(|setting| overrides::apply(&mut file, setting))?;
         Ok(file)
     }

@@ -1,9 +1,10 @@
 //! The faults of a cluster. They are drawn as for Maelstrom's nodes, and then mapped to the
 //! cluster's targets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
+use seedbed_support::small::{SmallMap, SmallSet, by_insertion};
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
@@ -170,8 +171,8 @@ impl Fault {
             | Fault::Stop(node)
             | Fault::Command { node, .. }
             | Fault::ClockSkew { node, .. }
-            | Fault::ClockJump { node, .. } => [node].into(),
-            _ => self.links().into_iter().flatten().flatten().copied().collect(),
+            | Fault::ClockJump { node, .. } => by_insertion([node]),
+            _ => by_insertion(self.links().into_iter().flatten().flatten().copied()),
         }
     }
 
@@ -254,8 +255,8 @@ fn listed(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
 /// Describes a partition that blocks `links`, as in `c | a b` with the smaller side first, or
 /// `a can't reach b` if only one direction is blocked.
 pub fn sides(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
-    let mut senders: BTreeMap<Vec<usize>, Vec<usize>> = BTreeMap::new();
-    for from in BTreeSet::from_iter(links.iter().map(|[from, _]| *from)) {
+    let mut senders: SmallMap<Vec<usize>, Vec<usize>> = SmallMap::new();
+    for from in SmallSet::from_iter(links.iter().map(|[from, _]| *from)) {
         let unreachable = links.iter().filter(|link| link[0] == from).map(|[_, to]| *to);
         senders.entry(unreachable.collect()).or_default().push(from);
     }
@@ -332,7 +333,9 @@ fn links_between(
     let placed = sites.iter().enumerate().flat_map(|(at, site)| site.iter().map(move |n| (at, *n)));
     let pairs = placed.clone().flat_map(|from| placed.clone().map(move |to| (from, to)));
     let hit = pairs.filter(|((one, _), (other, _))| one != other && is_hit(*one, *other));
-    hit.map(|((_, from), (_, to))| [from, to]).filter(|it| cluster.targets.may_fail(*it)).collect()
+    by_insertion(
+        hit.map(|((_, from), (_, to))| [from, to]).filter(|it| cluster.targets.may_fail(*it)),
+    )
 }
 
 /// Draws faults that come and go like the pauses of one of `nodes`. `fault_at` draws each of them
@@ -363,8 +366,8 @@ fn draw_own_kinds(
     duration: Time,
 ) -> Vec<PlannedFault<Fault>> {
     let links = links_between(&sites(cluster), cluster, &|_, _| true);
-    let links_of = |node| links.iter().copied().filter(|link| link.contains(&node)).collect();
-    let linked = Vec::from_iter(BTreeSet::from_iter(links.iter().flatten().copied()));
+    let links_of = |node| by_insertion(links.iter().copied().filter(|link| link.contains(&node)));
+    let linked = Vec::from_iter(SmallSet::from_iter(links.iter().flatten().copied()));
     let mut faults = Vec::new();
     let mut add = |kind, purpose: &str, nodes: &[usize], at: &dyn Fn(_, &mut Random) -> _| {
         if settings.nemesis.contains(&kind) && !nodes.is_empty() {

@@ -11,6 +11,7 @@ use std::{fs, io};
 
 use seedbed_supervisor::local::{Coverage, Mount, Namespace};
 use seedbed_supervisor::{Launch, Rules};
+use seedbed_support::small::{SmallMap, by_insertion};
 
 use super::assertions;
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
@@ -57,7 +58,7 @@ pub struct Covered {
 /// The programs of a cluster's commands, as they were found on this machine.
 pub struct Commands {
     /// For each node and each first word of its commands, the words that start that program.
-    programs: BTreeMap<(usize, String), Vec<String>>,
+    programs: SmallMap<(usize, String), Vec<String>>,
     /// What the setups have left; `None` if the cluster has none.
     pub prepared: Option<Prepared>,
     /// What each stage of the coverage has found, once a seed has needed it.
@@ -99,7 +100,7 @@ fn find_program(cluster: &Cluster, node: &Node, name: &str) -> Result<Vec<String
 
 impl Commands {
     pub fn find(cluster: &Cluster) -> Result<Commands, String> {
-        let mut programs = BTreeMap::new();
+        let mut programs = SmallMap::new();
         for (node, command) in cluster.commands() {
             let program = find_program(cluster, &cluster.nodes[node], &command[0])?;
             programs.insert((node, command[0].clone()), program);
@@ -258,5 +259,5 @@ pub fn digests(cluster: &Cluster, files: &BTreeSet<PathBuf>) -> Digests {
         let shown = within.map_or(path.clone(), |rest| Path::new(CLUSTER_FOLDER).join(rest));
         Some((shown, digest_of_file(path)?))
     };
-    files.iter().filter_map(digest).collect()
+    by_insertion(files.iter().filter_map(digest))
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use seedbed_supervisor::Switch;
 use seedbed_support::plural::counted;
+use seedbed_support::small::by_insertion;
 use seedbed_support::sorting::CompactSort;
 use serde_json::Value;
 
@@ -133,7 +134,7 @@ fn listed_calls(trace: &Trace) -> BTreeSet<usize> {
     let mut final_callers = BTreeSet::new();
     let is_listed = |it: &usize| !calls[*it].is_final() || final_callers.insert(calls[*it].client);
     let earlier = Vec::from_iter((0..end).filter(is_listed));
-    earlier.into_iter().rev().take(CALLS_MAX).chain(trace.core().iter().copied()).collect()
+    by_insertion(earlier.into_iter().rev().take(CALLS_MAX).chain(trace.core().iter().copied()))
 }
 
 /// The ranges of the indices below `count` that are not `listed`.
@@ -246,7 +247,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
             restarts.insert((node, time), position);
         }
     }
-    let calls = if full { (0..run.calls.len()).collect() } else { listed_calls(trace) };
+    let calls = if full { by_insertion(0..run.calls.len()) } else { listed_calls(trace) };
     for (index, call) in calls.iter().map(|index| (index, &run.calls[*index])) {
         let mark = if trace.core().contains(index) { "  <- violation" } else { "" };
         let is_slow = call.last_time() - call.invoked.time >= SLOW_CALL;

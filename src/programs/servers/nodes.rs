@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Component, PathBuf};
 
+use seedbed_support::small::by_insertion;
+
 use super::file::{self, File, Group, OnExit, Ready, duration};
 use super::program::{Kind, Program};
 use super::targets;
@@ -259,7 +261,7 @@ impl Member<'_> {
             program: Program::default(),
             group: above.len() - self.index,
             setup: None,
-            environment: BTreeMap::from(ENVIRONMENT.map(|(key, it)| (key.into(), it.into()))),
+            environment: by_insertion(ENVIRONMENT.map(|(key, it)| (key.into(), it.into()))),
             files: BTreeMap::new(),
             beside: None,
         };

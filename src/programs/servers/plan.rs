@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::Site;
+use seedbed_support::small::{SmallMap, by_insertion};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -131,7 +132,7 @@ impl Plan {
         if nodes.is_empty() {
             return;
         }
-        let (mut last_long, none) = (BTreeMap::new(), PreemptionPoints::default());
+        let (mut last_long, none) = (SmallMap::new(), PreemptionPoints::default());
         self.busy_loops.clone_from(&points.values().next().unwrap_or(&none).busy_loops);
         let draw_node = |random: &mut Random| {
             let node = nodes.start + random.index(nodes.len());
@@ -247,7 +248,7 @@ impl plan::Plan for Plan {
     }
 
     fn times(&self) -> BTreeSet<Time> {
-        let mut times = BTreeSet::from([0, self.duration]);
+        let mut times: BTreeSet<_> = by_insertion([0, self.duration]);
         times.extend(self.calls.iter().map(|call| call.time));
         times.extend(self.faults.iter().flat_map(PlannedFault::times));
         times.extend(self.aims.times());

@@ -1,6 +1,8 @@
 //! The property that a cluster serves its clients once its faults have ended.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use seedbed_support::small::SmallSet;
 
 use super::cluster::{Cluster, Role};
 use super::properties::SERVES_CALLS;
@@ -59,7 +61,7 @@ fn groups_of_own_calls<'a>(run: &'a Run, clients: &[usize]) -> BTreeMap<Group<'a
     let served = own().filter(|(_, call)| call.has_succeeded()).map(|(_, call)| call.function());
     let is_prompt =
         |name: &&str| PLAIN_OPERATIONS.contains(name) || CONDITIONAL_OPERATIONS.contains(name);
-    let served = BTreeSet::from_iter(served.filter(is_prompt));
+    let served = SmallSet::from_iter(served.filter(is_prompt));
     for (index, call) in own() {
         let keys = call.keys_of_read().into_iter().filter(|_| call.is_final());
         let of_call = (keys.map(|key| Group::FinalReads(call.client, key)))

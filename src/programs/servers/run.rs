@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use seedbed_supervisor::{Preemption, Switch};
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -251,7 +252,7 @@ impl Event {
             | Event::Publishes { node, .. }
             | Event::Panic { node, .. }
             | Event::AssertionFails { node, .. }
-            | Event::Exit { node, .. } => [*node].into(),
+            | Event::Exit { node, .. } => by_insertion([*node]),
             Event::LoadBegins | Event::ScriptEnds | Event::FinalPhase => BTreeSet::new(),
         }
     }

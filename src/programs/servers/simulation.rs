@@ -35,6 +35,7 @@ use seedbed_supervisor::disk::Uncovered;
 use seedbed_supervisor::local::{Coverage, OutsideFiles, Tracer, with_tracer};
 use seedbed_supervisor::network::Packet;
 use seedbed_support::digest::Digest;
+use seedbed_support::small::SmallMap;
 
 use super::Test;
 use super::closures::Action;
@@ -188,7 +189,7 @@ struct Simulation<'a> {
     /// The machine of each node, by the node's index.
     machines: Vec<Machine>,
     /// The state of each client of the plan, by its node index.
-    clients: BTreeMap<usize, Client>,
+    clients: SmallMap<usize, Client>,
     links: Links<'a>,
     contacts: Contacts,
     outside: OutsideFiles,

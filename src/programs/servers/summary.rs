@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use seedbed_support::digest::digest_of;
 use seedbed_support::plural::counted;
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -62,9 +63,9 @@ struct ByNode(BTreeMap<String, Occurrences>);
 impl ByNode {
     /// The occurrences at `nodes` in the run of `seed`.
     fn of_run(cluster: &Cluster, nodes: impl Iterator<Item = usize>, seed: u64) -> ByNode {
-        ByNode(
-            nodes.map(|it| (cluster.name_of(it).into(), Occurrences { runs: 1, seed })).collect(),
-        )
+        ByNode(by_insertion(
+            nodes.map(|it| (cluster.name_of(it).into(), Occurrences { runs: 1, seed })),
+        ))
     }
 
     fn add(&mut self, next: ByNode) {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::small::by_insertion;
 use seedbed_support::spelling::hint;
 
 use crate::harness::front_end::{FrontEnd, Setting};
@@ -82,7 +83,7 @@ impl Targets {
         };
         let (faulty, faulty_links) = (nodes(Setting::FaultyNodes)?, links(Setting::FaultyLinks)?);
         let ends = faulty_links.iter().flatten().flatten();
-        let named = faulty.iter().flatten().chain(ends).copied().collect();
+        let named = by_insertion(faulty.iter().flatten().chain(ends).copied());
         let spared = nodes(Setting::SparedNodes)?.unwrap_or_default();
         let is_faulty =
             |node: &usize| faulty.as_ref().map_or(*node < servers, |it| it.contains(node));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{Cluster, Source};
@@ -84,7 +85,9 @@ impl Store for Test {
             memory_max: self.limits.memory_max,
             cpu_max: self.limits.stored_cpu_max(),
             revision: self.revision,
-            environments: nodes.map(|node| (node.name.clone(), node.environment.clone())).collect(),
+            environments: by_insertion(
+                nodes.map(|node| (node.name.clone(), node.environment.clone())),
+            ),
             digests: host::digests(&self.cluster, &trace.inputs),
             trace,
         })?;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_support::small::{SmallSet, by_insertion};
+
 use super::Test;
 use super::cluster::Role;
 use super::faults::Fault;
@@ -151,8 +153,8 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         call.keys_of_read().into_iter().map(move |key| (client, key))
     };
     let finals = || successes().filter(|call| call.is_final());
-    let served = BTreeSet::from_iter(finals().flat_map(subjects));
-    let readers = BTreeSet::from_iter(finals().map(|call| call.client));
+    let served = SmallSet::from_iter(finals().flat_map(subjects));
+    let readers = SmallSet::from_iter(finals().map(|call| call.client));
     let is_unserved = |call: &&Call| {
         let has_history = matches!(test.cluster.nodes[call.client].role, Role::ClientWithHistory);
         let is_served = readers.contains(&call.client)
@@ -175,7 +177,7 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
     }
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();
-    let mut functions = BTreeSet::from_iter(of_workload);
+    let mut functions: BTreeSet<_> = by_insertion(of_workload);
     functions.extend(run.calls.iter().map(Call::function));
     let missing =
         functions.into_iter().find(|name| !successes().any(|it| it.function() == *name))?;

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use seedbed_supervisor::point::{CallKind, Decision, DiskError, Extent, Observer, Point};
+use seedbed_support::small::{SmallMap, by_insertion};
 
 use super::draw::{Choice, Draw, Visit};
 use super::scope::Scope;
@@ -54,7 +55,7 @@ struct State {
     /// Whether disk errors are as on Linux: a full disk first cuts a write short, and
     /// `sync` never fails.
     has_linux_errors: bool,
-    nodes: BTreeMap<usize, Node>,
+    nodes: SmallMap<usize, Node>,
     /// The kind and the period of each fault that an aimed one must not overlap.
     busy: Vec<(Nemesis, Range<Time>)>,
     /// The beginning of the load, once the clients have started.
@@ -238,7 +239,7 @@ impl Aimer {
             struck: Vec::new(),
             strikes: Vec::new(),
             has_linux_errors: false,
-            nodes: BTreeMap::new(),
+            nodes: SmallMap::new(),
             busy: Vec::new(),
             origin: None,
             now: 0,
@@ -319,9 +320,9 @@ impl Aimer {
                 && !reached.hit.contains(key)
                 && !reached.spared.contains(key)
         });
-        let missed = BTreeSet::from_iter(visits.map(|(key, _)| key.clone()));
+        let missed: BTreeSet<_> = by_insertion(visits.map(|(key, _)| key.clone()));
         let has_match = |pattern: &Pattern| reached.spared.iter().any(|key| pattern.matches(key));
-        let patterns = scope.spared.iter().map(|it| (it.text.clone(), has_match(it))).collect();
+        let patterns = by_insertion(scope.spared.iter().map(|it| (it.text.clone(), has_match(it))));
         (
             Aims { source: Source::Listed, faults: struck.clone(), ..Aims::default() },
             Reached { missed, patterns, ..reached.clone() },

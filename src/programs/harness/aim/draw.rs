@@ -6,9 +6,8 @@
 //! - **During the load**, faults become available at even intervals. A point that the run has
 //!   seldom visited, and has not hit yet, is the most likely to take one.
 
-use std::collections::BTreeMap;
-
 use seedbed_supervisor::point::DiskError;
+use seedbed_support::small::SmallMap;
 
 use super::scope::Scope;
 use super::{Effect, SHORT_OUTAGE};
@@ -73,7 +72,7 @@ pub(super) struct Draw {
     /// The part of the load in which no fault becomes available.
     inserted: Period,
     /// The latest boot or recovery of each node.
-    starts: BTreeMap<usize, Start>,
+    starts: SmallMap<usize, Start>,
     /// The most points that any boot or recovery has counted.
     longest_start: u64,
     /// The number of faults that become available during the load.

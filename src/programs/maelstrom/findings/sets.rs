@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_support::small::SmallSet;
 use serde_json::Value;
 
 use super::calls::{Calls, Finding, listed, precedes, value};
@@ -62,7 +63,7 @@ impl Set {
     }
 
     /// The elements that a read returns, as JSON texts.
-    fn returned(&self, calls: &Calls<'_>, read: &Call) -> BTreeSet<String> {
+    fn returned(&self, calls: &Calls<'_>, read: &Call) -> SmallSet<String> {
         let list = calls.result(read, self.read);
         list.as_array().into_iter().flatten().map(Value::to_string).collect()
     }

@@ -13,6 +13,7 @@ use seedbed::scenario::Status;
 use seedbed::trace::diagram::{Call, Fate, Kind, Message, Row, Span};
 use seedbed::trace::external::ExternalRun;
 use seedbed::world::verify::Violation;
+use seedbed_support::small::by_insertion;
 
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::name_of;
@@ -32,7 +33,7 @@ struct Lanes(Vec<Address>);
 
 impl Lanes {
     fn of(trace: &Trace) -> Lanes {
-        let mut all = BTreeSet::from_iter((0..trace.plan.nodes).map(Address::Node));
+        let mut all: BTreeSet<_> = by_insertion((0..trace.plan.nodes).map(Address::Node));
         all.extend(trace.run.steps.iter().flat_map(|step| &step.sent).map(|message| message.dest));
         Lanes(all.into_iter().filter(|address| !matches!(address, Address::Client(_))).collect())
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_supervisor::Switch;
 use seedbed_support::partition::Partition;
 use seedbed_support::plural::counted;
+use seedbed_support::small::{SmallMap, by_insertion};
 use serde_json::value::RawValue;
 
 use crate::harness::aim;
@@ -176,7 +177,7 @@ pub fn folded(lines: usize) -> String {
 /// The indexes of the steps in which a timer sends nothing, and logs what its node's last such step
 /// has logged, apart from numbers.
 fn idle_steps(run: &Run) -> BTreeSet<usize> {
-    let (mut last_logs, mut idle) = (BTreeMap::new(), BTreeSet::new());
+    let (mut last_logs, mut idle) = (SmallMap::new(), BTreeSet::new());
     for (index, step) in run.steps.iter().enumerate() {
         if step.event == Event::Timer && step.sent.is_empty() && index + 1 < run.steps.len() {
             let log = step.stderr.replace(char::is_numeric, "");
@@ -200,7 +201,7 @@ fn main_steps(run: &Run, violation: Option<&Violation>, selected: &[usize]) -> B
     let cited = violation.iter().flat_map(|it| &it.calls).map(|call| &run.calls[*call]);
     let calls = cited.chain(run.calls.iter().filter(|_| run.calls.len() <= CALLS_MAX));
     let of_calls = calls.flat_map(|call| [call.invoked, call.last_step()]);
-    last.chain(selected.iter().filter(is_fault)).copied().chain(of_calls).collect()
+    by_insertion(last.chain(selected.iter().filter(is_fault)).copied().chain(of_calls))
 }
 
 /// Lists the selected steps of a run, or only the main ones if they are too many. Unless the

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::small::by_insertion;
 use serde_json::{Value, json};
 
 use super::overlap::Backlog;
@@ -119,7 +120,7 @@ impl Simulation<'_> {
 
     pub(super) fn send_topology(&mut self, node: usize) -> Progress {
         let (nodes, name) = (self.plan.nodes, |one| self.run.names.of_node(one));
-        let topology = BTreeMap::from_iter((0..nodes).map(|one| {
+        let topology: BTreeMap<_, _> = by_insertion((0..nodes).map(|one| {
             let neighbours = self.settings.topology.neighbours(nodes, one).map(name);
             (name(one), Vec::from_iter(neighbours))
         }));

@@ -8,9 +8,10 @@
 //! If a node takes several messages at once, the messages that it then sends itself continue their
 //! loops in turn.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use seedbed_supervisor::Switch;
+use seedbed_support::small::{SmallMap, SmallSet};
 
 use crate::maelstrom::message::Address;
 use crate::maelstrom::run::{Event, MessageId, Run, Step};
@@ -48,7 +49,7 @@ pub struct SelfSends {
     /// The number of messages that have counted towards the limit since it was last checked.
     unchecked: usize,
     /// For each node, the inputs that it has received since it last ran.
-    inputs: BTreeMap<usize, Inputs>,
+    inputs: SmallMap<usize, Inputs>,
 }
 
 impl SelfSends {
@@ -100,7 +101,7 @@ impl SelfSends {
     fn unfinished(&mut self, run: &Run) -> usize {
         self.in_flight.retain(|id, _| !run.lost.contains(id));
         let loops = self.inputs.values().flat_map(|inputs| &inputs.loops);
-        let loops = BTreeSet::from_iter(self.in_flight.values().chain(loops).copied());
+        let loops = SmallSet::from_iter(self.in_flight.values().chain(loops).copied());
         self.lengths.retain(|send_loop, _| loops.contains(send_loop));
         self.lengths.values().map(|length| length.saturating_sub(ORDINARY_LENGTH)).sum()
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_support::small::by_insertion;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
@@ -32,7 +33,7 @@ impl Consumer {
         // Like Maelstrom's client, this one asks for the committed offsets, but does not use them.
         if let Some(keys) = request["keys"].as_array() {
             let position = |key: &str| (key.to_owned(), *self.positions.get(key).unwrap_or(&0));
-            self.positions = keys.iter().filter_map(Value::as_str).map(position).collect();
+            self.positions = by_insertion(keys.iter().filter_map(Value::as_str).map(position));
         }
         let mut highest = Offsets::new();
         for (key, records) in

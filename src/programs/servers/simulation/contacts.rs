@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::small::by_insertion;
+
 use super::Simulation;
 use crate::harness::time::Time;
 use crate::servers::targets::Link;
@@ -85,7 +87,7 @@ impl Simulation<'_> {
 
     /// The nodes that a crash, a power loss or a disk error hits now.
     pub(super) fn killed_nodes(&self) -> BTreeSet<usize> {
-        self.faults.iter().filter(|(_, it)| it.kills()).flat_map(|(_, it)| it.nodes()).collect()
+        by_insertion(self.faults.iter().filter(|(_, it)| it.kills()).flat_map(|(_, it)| it.nodes()))
     }
 
     /// Whether `client` has talked to a server that is down for good, while another client is

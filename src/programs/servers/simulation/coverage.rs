@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_supervisor::local::Coverage;
+use seedbed_support::small::by_insertion;
 
 use super::{Phase, Progress, Simulation, Test, with_simulation};
 use crate::harness::aim::Aims;
@@ -90,7 +91,7 @@ impl Test {
     fn cover(&self, commands: &Commands, stage: usize) -> Result<Covered, String> {
         let earlier = stage.checked_sub(1).map(|it| self.covered(commands, it)).transpose()?;
         let groups = self.cluster.preempted_nodes().map(|node| self.cluster.nodes[node].group);
-        let empty = groups.map(|group| (group, Coverage::with_stops_max(STOPS_MAX))).collect();
+        let empty = by_insertion(groups.map(|group| (group, Coverage::with_stops_max(STOPS_MAX))));
         let mut all = earlier.map_or(empty, |earlier| earlier.coverage.clone());
         let stops =
             |all: &BTreeMap<usize, Coverage>| all.values().map(Coverage::stops).sum::<u32>();
@@ -123,7 +124,7 @@ impl Test {
         let busy_loops = busy_loops.unwrap_or_default();
         let points = all.iter().map(|(group, it)| (*group, PreemptionPoints::of(it, &busy_loops)));
         let is_partial = is_cut || all.values().any(Coverage::is_exhausted);
-        Ok(Covered { points: points.collect(), coverage: all, is_partial })
+        Ok(Covered { points: by_insertion(points), coverage: all, is_partial })
     }
 }
 

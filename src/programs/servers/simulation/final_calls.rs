@@ -1,8 +1,9 @@
 //! The calls that clients make after the recovery. Each is repeated until it is served, or until
 //! its client gives up.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
+use seedbed_support::small::SmallMap;
 use serde_json::{Value, json};
 
 use super::life::Transition;
@@ -77,10 +78,10 @@ struct Round {
 pub struct FinalCalls {
     rounds: VecDeque<Round>,
     /// The turn of each client that is still busy with the current round.
-    turns: BTreeMap<usize, Turn>,
+    turns: SmallMap<usize, Turn>,
     given_up: BTreeSet<usize>,
     /// The self-checking clients whose input has ended, each with the event by which it must exit.
-    exits: BTreeMap<usize, Due>,
+    exits: SmallMap<usize, Due>,
     /// The time by which the servers have seen the end of the last self-checking client.
     pub settled: Time,
 }

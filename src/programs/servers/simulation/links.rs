@@ -5,6 +5,7 @@ use std::hash::Hash;
 use std::ops::Range;
 
 use seedbed_supervisor::network::{Packet, Payload, SEGMENT_SIZE};
+use seedbed_support::small::by_insertion;
 
 use super::{Pending, Simulation, Test};
 use crate::harness::latency::{self, DUPLICATE_DELAY_MAX, FAULTY_ONE_IN};
@@ -210,7 +211,7 @@ impl Simulation<'_> {
         hit.filter(|_| !is_by_script).into_iter().for_each(|kind| self.note_hit(kind));
         if hit == Some(Nemesis::Reset) {
             let ends = [packet.from, packet.to];
-            self.reset_connections(&[link].into(), &|it| {
+            self.reset_connections(&by_insertion([link]), &|it| {
                 ends.contains(&it.from) && ends.contains(&it.to)
             });
         }

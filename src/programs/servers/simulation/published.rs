@@ -1,8 +1,8 @@
 //! The values that nodes publish, and the invariants over them.
 
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use seedbed_support::small::{SmallMap, by_insertion};
 use serde_json::Value;
 
 use super::{Progress, Simulation, Stop};
@@ -15,7 +15,7 @@ use crate::servers::run::Event;
 /// The latest value of each node whose process has published one.
 #[derive(Default)]
 pub struct Published {
-    values: BTreeMap<usize, Value>,
+    values: SmallMap<usize, Value>,
     /// Whether the values have changed since the invariants were last checked.
     has_changed: bool,
 }
@@ -46,7 +46,7 @@ impl Simulation<'_> {
         if !std::mem::take(has_changed) || values.is_empty() {
             return Ok(());
         }
-        let named = values.iter().map(|(node, it)| (self.cluster.name_of(*node), it)).collect();
+        let named = by_insertion(values.iter().map(|(node, it)| (self.cluster.name_of(*node), it)));
         for Invariant { name, holds } in &self.test.invariants {
             let failure = match catch_unwind(AssertUnwindSafe(|| holds(&named))) {
                 Ok(Ok(true)) => continue,

@@ -1,8 +1,9 @@
 //! Runs the tasks of a cluster on their machines, one at a time on each.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use seedbed_supervisor::Failure;
+use seedbed_support::small::SmallMap;
 
 use super::life::Transition;
 use super::{Due, Pending, Progress, Simulation};
@@ -59,7 +60,7 @@ impl Job {
 pub struct Undos {
     /// Each such `undo`, and whether it is surely needed. A command that has failed may still have
     /// had its effect, or else its `undo` may never succeed.
-    owed: BTreeMap<TaskId, bool>,
+    owed: SmallMap<TaskId, bool>,
     /// The machines on which an `undo` has succeeded.
     proven: BTreeSet<usize>,
 }
