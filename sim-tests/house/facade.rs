@@ -48,12 +48,15 @@ const NAMESAKES: [(&str, &str, &str); 4] = [
     ("Unsupported", "Params", "run/mod.rs"),
 ];
 
-/// The tokens of a file, without its tests and its re-exports.
+/// The tokens of a file, without its tests, its re-exports and the declaration of the facade.
 fn code(text: &str) -> Vec<&str> {
     let mut code = tokens(text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default());
     while let Some(begin) = code.windows(2).position(|pair| pair == ["pub", "use"]) {
         let length = code[begin..].iter().position(|token| *token == ";").expect("it ends");
         code.drain(begin..begin + length);
+    }
+    if let Some(begin) = code.windows(2).position(|pair| pair == ["mod", "released"]) {
+        code.drain(begin..begin + 2);
     }
     code
 }
@@ -76,6 +79,9 @@ fn frozen_names(text: &str) -> Vec<&str> {
 fn the_engines_use_no_frozen_type() {
     let mut wrong = Vec::new();
     for (path, text) in ENGINES.into_iter().flat_map(sources) {
+        if path.iter().any(|part| part == "released" || part == "released.rs") {
+            continue;
+        }
         let exception = EXCEPTIONS.iter().find(|(file, _)| path.ends_with(file));
         let mut allowed = exception.map_or(Vec::new(), |(_, names)| names.to_vec());
         allowed.extend(NAMESAKES.iter().filter(|it| path.ends_with(it.2)).map(|it| it.1));

@@ -8,8 +8,8 @@
 
 extern crate self as seedbed_engine;
 extern crate self as seedbed_pages;
-pub extern crate self as seedbed_runtime;
-pub extern crate self as seedbed_stateright;
+extern crate self as seedbed_runtime;
+extern crate self as seedbed_stateright;
 extern crate self as seedbed_traces;
 
 #[path = "../../src/engine/check/mod.rs"]

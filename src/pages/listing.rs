@@ -247,7 +247,7 @@ impl Listing {
     }
 
     /// Returns whether the [reasons](Self::reasons) begin with the messages of the violated
-    /// property's [`holds!`](crate::holds) or [`holds_eq!`](crate::holds_eq).
+    /// property's [`holds!`](seedbed_engine::holds) or [`holds_eq!`](seedbed_engine::holds_eq).
     pub fn has_compared_values(&self) -> bool {
         self.has_compared_values
     }

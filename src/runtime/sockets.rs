@@ -35,7 +35,8 @@ pub struct Place<'a> {
 }
 
 /// Runs one node, together with the clients whose first call goes to that node, until the process
-/// ends. The node uses TCP if the scenario has [connections](crate::protocol::connections), or else UDP.
+/// ends. The node uses TCP if the scenario has [connections](crate::protocol::connections), or else
+/// UDP.
 ///
 /// `tell` receives a log line when a step begins, when a call ends, when a client is done, and when
 /// another node sends messages of other types. A client stops if its next call goes to another

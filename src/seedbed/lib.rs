@@ -107,7 +107,11 @@ pub mod prelude;
 pub(crate) mod released;
 pub mod report;
 pub mod run;
+#[cfg(feature = "runtime")]
+pub mod runtime;
 pub mod scenario;
+#[cfg(feature = "stateright")]
+pub mod stateright;
 pub mod testing;
 pub mod trace;
 
@@ -118,12 +122,6 @@ pub use seedbed_engine::protocol::{Shown, connections, files};
 #[doc(inline)]
 pub use seedbed_engine::{check, holds, holds_eq, protocol, show, simulate, types, world};
 pub use seedbed_judge as judge;
-#[cfg(feature = "runtime")]
-#[doc(inline)]
-pub use seedbed_runtime as runtime;
-#[cfg(feature = "stateright")]
-#[doc(inline)]
-pub use seedbed_stateright as stateright;
 
 #[cfg(feature = "cli")]
 pub use cli::main;

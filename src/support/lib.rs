@@ -1,5 +1,5 @@
 //! What several packages of seedbed need besides their own subject: text, files, threads,
-//! digests, sorting and resource limits.
+//! digests, sorting, small maps and resource limits.
 //!
 //! This package is internal to seedbed, and has no stable interface.
 

@@ -22,7 +22,7 @@ pub(super) fn missed_after(worlds: &[&World], name: &str) -> Option<Lasso> {
     goals_after(worlds, name).into_iter().find_map(|goal| goal.violated_after(last))
 }
 
-/// The result of [`missed_after`] for a path.
+/// The further steps with which a seed's run along this path violates a property.
 pub fn missed_after_path(path: &Path, name: &str) -> Option<Lasso> {
     missed_after(&split(path).0, name)
 }
