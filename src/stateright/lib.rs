@@ -1,13 +1,7 @@
 //! Adapters between seedbed and the stateright model checker, in both directions.
 //!
-//! [`actors`] checks and simulates models that were written for stateright with seedbed's engines.
-//!
-//! In the other direction, [`check()`] runs a scenario in stateright's checker, as a cross-check of
-//! seedbed's own, and the command `seedbed explore` shows it in stateright's web explorer. This
-//! direction does not use `ActorModel`, whose timers have no durations, whose crashes happen only
-//! between steps, and whose fingerprints collide. In stateright 0.31 a later discovery overwrites
-//! an earlier one, so a latch keeps the first. A breadth-first search on one thread visits states
-//! in order of depth, so its first counterexample is a shortest one.
+//! This package is internal to seedbed, and has no stable interface. Use `seedbed`, whose module
+//! `stateright` re-exports and explains it.
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 
@@ -537,6 +531,7 @@ fn wait(
         std::thread::sleep(pause);
         pause = (pause * 2).min(Duration::from_millis(50));
         progress.at(checker.unique_state_count() as u64);
+        process::unoptimised::note_if_slow(&progress);
         if let Err(limit) = process::check_resources(options.bytes_max, 0) {
             reason.get_or_insert(limit.into());
         }

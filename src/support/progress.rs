@@ -50,6 +50,11 @@ impl Progress {
         Progress::start("", None, false)
     }
 
+    /// The time since the start.
+    pub fn elapsed(&self) -> Duration {
+        self.begun.elapsed()
+    }
+
     /// Updates the line.
     pub fn at(&self, count: u64) {
         self.update(|| count);

@@ -2,6 +2,7 @@
 //! *incomplete*, a memory limit, and output files.
 
 pub(crate) mod growth;
+pub mod unoptimised;
 
 pub mod parallel {
     //! Numbered work on several threads, whose results come in the order of the numbers.

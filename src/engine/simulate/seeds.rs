@@ -28,7 +28,11 @@ pub(super) fn run_all<T: Send>(
     };
     let deadline = budget.and_then(|budget| Instant::now().checked_add(budget));
     let pool = Pool { threads: options.jobs, deadline, progress: &progress };
-    pool.in_order(options.seeds.clone(), one, take);
+    let run = |seed| {
+        process::unoptimised::note_if_slow(&progress);
+        one(seed)
+    };
+    pool.in_order(options.seeds.clone(), run, take);
     process::interrupted().then(|| "it was interrupted".to_owned())
 }
 

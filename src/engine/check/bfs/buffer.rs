@@ -113,6 +113,7 @@ impl<'a> SuccessorBuffer<'a> {
         self.limits_checked_at = Instant::now();
         self.bfs.count(std::mem::take(&mut self.transitions));
         self.bfs.progress.update(|| self.bfs.store.recent_usage().states as u64);
+        crate::process::unoptimised::note_if_slow(&self.bfs.progress);
         if let Some(limit) = self.bfs.exceeded_limit() {
             self.bfs.stop_at(limit);
         }

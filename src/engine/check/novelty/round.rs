@@ -61,6 +61,7 @@ impl<'a> Meter<'a> {
         self.checked = (self.transitions, now);
         let round = self.round;
         round.progress.at(round.total.fetch_add(uncounted, Ordering::Relaxed));
+        process::unoptimised::note_if_slow(round.progress);
         let reserve = if round.keeps_reserve { process::resident_bytes() / 3 } else { 0 };
         let is_late = round.deadline.is_some_and(|deadline| now >= deadline);
         let shortage = process::check_resources(round.bytes_max, bytes_ahead() + reserve).err();
