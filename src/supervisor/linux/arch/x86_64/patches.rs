@@ -10,6 +10,7 @@
 //! before the tracer sees it, so it would take virtual time only outside a container.
 
 use std::fs::File;
+use std::io::BufRead;
 use std::os::unix::fs::FileExt;
 
 use elf::ElfStream;
@@ -106,9 +107,10 @@ pub fn find_patches(file: File) -> Option<Vec<Patch>> {
     for segment in image.segments.iter().filter(|it| it.p_type == PT_LOAD && it.p_flags & PF_X != 0)
     {
         let code = image.read(segment.p_vaddr, segment.p_filesz)?;
-        let all = [(&CPUID[..], CPUID_TRAP), (&RANDOM, RANDOM_TRAP), (&CLONE3, CLONE3_TRAP)];
-        for (opcode, trap) in all {
-            for index in occurrences(&code, opcode) {
+        let all =
+            [(&CPUID[..], 1, CPUID_TRAP), (&RANDOM, 1, RANDOM_TRAP), (&CLONE3, 0, CLONE3_TRAP)];
+        for (opcode, rarest, trap) in all {
+            for index in occurrences(&code, opcode, rarest) {
                 let address = segment.p_vaddr.wrapping_add(index as u64);
                 let start = image.start_of_function(&functions, address);
                 let start = start.and_then(|start| start.checked_sub(segment.p_vaddr));
@@ -123,16 +125,17 @@ pub fn find_patches(file: File) -> Option<Vec<Patch>> {
     Some(patches)
 }
 
-/// The indices at which `code` has `bytes`, which are at least two. A library's search takes half a
-/// second for a test program, since a user's build does not optimise it.
-fn occurrences(code: &[u8], bytes: &[u8]) -> Vec<usize> {
-    let (start, mut indices) = (u16::from(bytes[0]) << 8 | u16::from(bytes[1]), Vec::new());
-    let (mut last_two, mut rest) = (0_u16, code);
-    while let [byte, later @ ..] = rest {
-        (last_two, rest) = (last_two << 8 | *byte as u16, later);
-        if last_two == start {
-            let index = code.len() - rest.len() - 2;
-            indices.extend(code[index..].starts_with(bytes).then_some(index));
+/// The indices at which `code` has `bytes`. It looks for the byte at the index `rarest` with the
+/// standard library, whose search is fast even if this package is not optimised.
+fn occurrences(code: &[u8], bytes: &[u8], rarest: usize) -> Vec<usize> {
+    let mut indices = Vec::new();
+    let mut rest = code;
+    while let Ok(1..) = rest.skip_until(bytes[rarest]) {
+        let last_skipped = code.len() - rest.len() - 1;
+        if let Some(index) = last_skipped.checked_sub(rarest)
+            && code[index..].starts_with(bytes)
+        {
+            indices.push(index);
         }
     }
     indices
