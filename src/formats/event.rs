@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 
 use super::Sync;
-use super::edn::{self, Form, emit_str};
+use super::edn::{Form, emit_str};
 
 pub use seedbed_histories::value::Value;
 
@@ -104,28 +104,6 @@ impl EncodedCall {
     /// Encodes a refused attempt.
     pub fn refused(function: &'static str) -> EncodedCall {
         EncodedCall { function, key: None, value: Form::Boolean(false), refused: true }
-    }
-}
-
-impl From<&Value> for Form {
-    fn from(value: &Value) -> Self {
-        match value {
-            Value::Nil => Form::Nil,
-            Value::Number(number) => Form::Integer(*number),
-            Value::Text(text) => Form::String(text.clone()),
-            Value::Other(text) => edn::parse(0, text).unwrap_or(Form::Nil),
-        }
-    }
-}
-
-impl From<&Form> for Value {
-    fn from(value: &Form) -> Self {
-        match value {
-            Form::Nil => Value::Nil,
-            Form::Integer(number) => Value::Number(*number),
-            Form::String(text) => Value::Text(text.clone()),
-            other => Value::Other(emit_str(other)),
-        }
     }
 }
 

@@ -8,12 +8,10 @@ mod batches;
 #[doc(hidden)]
 pub mod checked_accounts;
 mod collections;
-pub mod edn;
 pub mod event;
 pub mod export;
 mod field_names;
 pub mod files;
-mod fractions;
 #[doc(hidden)]
 pub mod ids;
 pub mod import;
@@ -36,7 +34,6 @@ mod other_fields;
 mod processes;
 pub mod records;
 mod revisions;
-pub mod text;
 #[doc(hidden)]
 pub mod times;
 mod unread_fields;
@@ -47,3 +44,4 @@ mod wrapper;
 use seedbed_histories::history::{
     Call, History, HistoryError, Mark, Recorder, Sync, SyncKind, SystemEvent, Value,
 };
+use seedbed_histories::{edn, fractions, text};

@@ -13,7 +13,9 @@
 pub use seedbed_formats::{checked_accounts, ids, json_objects, long_integers, operations, times};
 #[doc(inline)]
 pub use seedbed_formats::{
-    edn, event, export, files, import, jepsen_edn, jepsen_log, json_lines, records, text,
+    event, export, files, import, jepsen_edn, jepsen_log, json_lines, records,
 };
 #[doc(inline)]
 pub use seedbed_histories::history::*;
+#[doc(inline)]
+pub use seedbed_histories::{edn, text};

@@ -5,8 +5,8 @@ use std::hash::BuildHasherDefault;
 use std::ops::Range;
 use std::path::PathBuf;
 
-use seedbed_formats::edn::{Form, emit_str};
 use seedbed_formats::files::InventedClients;
+use seedbed_histories::edn::{Form, emit_str};
 use seedbed_histories::history::Outcome;
 use seedbed_support::interner::{Interner, Mix};
 

@@ -1,14 +1,14 @@
 //! Import of transactional histories: Elle's events in any event format, the lines of Plume and
 //! AWDIT, and the JSON of dbcop. `docs/transactions.md` describes the formats.
 
-use seedbed_formats::edn::{Form, emit_str};
 use seedbed_formats::event::{Event, Kind, Process};
 use seedbed_formats::files::{Files, ImportError, Source};
 use seedbed_formats::import::{MOST_CALLS, Unnumbered};
 use seedbed_formats::operations::SkippedEvents;
-use seedbed_formats::text::{Fault, faulty, is_comment, unreadable};
 use seedbed_formats::times::Times;
+use seedbed_histories::edn::{Form, emit_str};
 use seedbed_histories::history::Outcome;
+use seedbed_histories::text::{Fault, faulty, is_comment, unreadable};
 use seedbed_support::small::SmallMap;
 
 use super::history::{History, Keys, Map, Step, Transaction};

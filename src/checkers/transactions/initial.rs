@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_formats::edn::{self, Form};
+use seedbed_histories::edn::{self, Form};
 use seedbed_histories::history::Outcome;
 use seedbed_support::small::SmallMap;
 

@@ -4,12 +4,12 @@
 use std::io::{BufRead, BufReader};
 use std::ops::Range;
 
-use seedbed_formats::edn::{self, Form};
 use seedbed_formats::json_objects::not_parsed;
-use seedbed_formats::text::{
+use seedbed_histories::edn::{self, Form};
+use seedbed_histories::history::Outcome;
+use seedbed_histories::text::{
     Fault, LineReader, faulty, is_comment, skip_leading_comments, unreadable,
 };
-use seedbed_histories::history::Outcome;
 use seedbed_support::small::SmallSet;
 use seedbed_support::sorting::SortByInteger;
 use serde::Deserialize;

@@ -58,12 +58,12 @@ fn long(number: &str) -> Option<Decimal> {
 }
 
 /// Whether a parser might round this number to the same double as another.
-pub(super) fn is_long(number: &str) -> bool {
+pub fn is_long(number: &str) -> bool {
     long(number).is_some()
 }
 
 /// The usual way to write a number with a fraction or an exponent, if no double stands for it.
-pub(super) fn beyond_doubles(number: &str) -> Option<String> {
+pub fn beyond_doubles(number: &str) -> Option<String> {
     let exact = long(number)?;
     let rounded = Decimal::parse(&format!("{:e}", number.parse::<f64>().ok()?));
     (rounded.as_ref() != Some(&exact)).then(|| exact.text())
@@ -71,7 +71,7 @@ pub(super) fn beyond_doubles(number: &str) -> Option<String> {
 
 /// Multiplies the decimal `number` by `parts`, a power of ten. The result is rounded, and it
 /// saturates.
-pub(super) fn in_parts(number: &str, parts: u64) -> Option<i128> {
+pub fn in_parts(number: &str, parts: u64) -> Option<i128> {
     let Decimal { is_negative, digits, power } = Decimal::parse(number)?;
     // One place more than is needed, for the rounding.
     let places = power.saturating_add(parts.ilog10() as i32 + 1).clamp(0, 40);
@@ -83,7 +83,7 @@ pub(super) fn in_parts(number: &str, parts: u64) -> Option<i128> {
 
 /// How much of a time is left in the way it is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Precision {
+pub enum Precision {
     /// It has all digits before the decimal point, as `1.0005E+03` does.
     Full,
     /// It omits digits that may be zeros, as `2E+03` does.
@@ -95,7 +95,7 @@ pub(super) enum Precision {
 /// The power of ten of the shortest timestamps: the seconds since 1970.
 const ROUNDED_POWER: usize = 9;
 
-pub(super) fn precision(time: &str) -> Precision {
+pub fn precision(time: &str) -> Precision {
     let Some((mantissa, exponent)) = time.trim().split_once(['e', 'E']) else {
         return Precision::Full;
     };
@@ -111,7 +111,7 @@ pub(super) fn precision(time: &str) -> Precision {
 
 /// The text in `json` of the time `parsed`, if it is written like `1.77236E+09`. One with ten
 /// digits does not count, because writers of JSON omit trailing zeros.
-pub(super) fn rounded_text(parsed: i64, json: &str) -> Option<&str> {
+pub fn rounded_text(parsed: i64, json: &str) -> Option<&str> {
     if parsed < 1_000_000_000 || parsed % 10 != 0 || !json.contains('+') {
         return None;
     }

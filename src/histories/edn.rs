@@ -13,6 +13,7 @@ use clojure_reader::error::{Code, Error};
 
 use super::fractions;
 use super::text::{Fault, LONGEST, beginning, faulty};
+use super::value::Value;
 
 /// The maximum nesting depth of collections and tags in one event.
 pub const DEEPEST: usize = 64;
@@ -87,7 +88,8 @@ impl Form {
         Some(map.iter().map(|(key, value)| (key.clone().into(), value.clone().into())).collect())
     }
 
-    pub(super) fn is_map(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_map(&self) -> bool {
         matches!(self, Form::Other(Edn::Map(_)))
     }
 
@@ -135,7 +137,8 @@ pub fn parse(line: usize, text: &str) -> Result<Form, Fault> {
 }
 
 /// Resolves the escapes in strings that Clojure has and the parser lacks. JSON has the same.
-pub(super) fn unescaped(text: &str) -> Cow<'_, str> {
+#[doc(hidden)]
+pub fn unescaped(text: &str) -> Cow<'_, str> {
     let (mut done, mut rest, mut scanner) = (String::new(), 0, Scanner::default());
     for (at, byte) in text.bytes().enumerate() {
         if at >= rest && scanner.within == ScanState::TextEscape && b"ufb".contains(&byte) {
@@ -164,7 +167,8 @@ pub fn plain(text: &str) -> Option<Form> {
 
 /// Reads the plain values of a text, several times as fast as the parser, and passes over others.
 /// Its methods return `None` where the parser has to look.
-pub(super) struct Plain<'a> {
+#[doc(hidden)]
+pub struct Plain<'a> {
     text: &'a [u8],
     /// How much is read.
     pub at: usize,
@@ -515,5 +519,27 @@ impl Scanner {
             _ => (),
         }
         Step::Other
+    }
+}
+
+impl From<&Value> for Form {
+    fn from(value: &Value) -> Self {
+        match value {
+            Value::Nil => Form::Nil,
+            Value::Number(number) => Form::Integer(*number),
+            Value::Text(text) => Form::String(text.clone()),
+            Value::Other(text) => parse(0, text).unwrap_or(Form::Nil),
+        }
+    }
+}
+
+impl From<&Form> for Value {
+    fn from(value: &Form) -> Self {
+        match value {
+            Form::Nil => Value::Nil,
+            Form::Integer(number) => Value::Number(*number),
+            Form::String(text) => Value::Text(text.clone()),
+            other => Value::Other(emit_str(other)),
+        }
     }
 }

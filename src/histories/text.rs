@@ -24,7 +24,8 @@ pub fn faulty(line: usize, reason: impl Into<String>) -> Fault {
 const FOUND: usize = 20;
 
 /// The beginning of what was found, in quotes.
-pub(super) fn beginning(rest: &[u8]) -> String {
+#[doc(hidden)]
+pub fn beginning(rest: &[u8]) -> String {
     let found = String::from_utf8_lossy(&rest[..rest.len().min(FOUND)]);
     format!("{:?}", found.lines().next().unwrap_or_default().trim_end_matches('\u{fffd}'))
 }
@@ -45,7 +46,8 @@ pub fn is_comment(text: &[u8]) -> bool {
 }
 
 /// Skips the rest of a line if the byte that was just consumed begins a comment.
-pub(super) fn skips_comment(byte: u8, rest: &mut dyn BufRead, line: usize) -> Result<bool, Fault> {
+#[doc(hidden)]
+pub fn skips_comment(byte: u8, rest: &mut dyn BufRead, line: usize) -> Result<bool, Fault> {
     let next = rest.fill_buf().map_err(|error| unreadable(line, &error))?.first();
     if !is_comment(&[byte, next.copied().unwrap_or(b'\n')]) {
         return Ok(false);
@@ -54,7 +56,8 @@ pub(super) fn skips_comment(byte: u8, rest: &mut dyn BufRead, line: usize) -> Re
 }
 
 /// Skips the text before the next line feed or carriage return.
-pub(super) fn skip_to_line_end(input: &mut dyn BufRead) -> io::Result<()> {
+#[doc(hidden)]
+pub fn skip_to_line_end(input: &mut dyn BufRead) -> io::Result<()> {
     loop {
         match input.fill_buf()?.iter().take_while(|byte| !b"\r\n".contains(byte)).count() {
             0 => return Ok(()),
@@ -64,7 +67,8 @@ pub(super) fn skip_to_line_end(input: &mut dyn BufRead) -> io::Result<()> {
 }
 
 /// The number of line feeds. Counting in bytes lets the compiler compare many bytes at once.
-pub(super) fn line_feeds(text: &[u8]) -> usize {
+#[doc(hidden)]
+pub fn line_feeds(text: &[u8]) -> usize {
     let add = |count: u8, byte: &u8| count.wrapping_add(u8::from(*byte == b'\n'));
     text.chunks(128).map(|chunk| usize::from(chunk.iter().fold(0, add))).sum()
 }
@@ -86,7 +90,8 @@ pub fn skip_leading_comments(input: &mut dyn BufRead) -> io::Result<usize> {
 }
 
 /// The beginning of what was found, of which one byte is already consumed.
-pub(super) fn beginning_after(byte: u8, rest: &mut dyn BufRead) -> String {
+#[doc(hidden)]
+pub fn beginning_after(byte: u8, rest: &mut dyn BufRead) -> String {
     let rest = rest.fill_buf().unwrap_or_default();
     beginning(&[&[byte], &rest[..rest.len().min(FOUND)]].concat())
 }
