@@ -1,7 +1,7 @@
 //! Which packages each kind of user gets. Who judges histories, or checks and simulates, pays
 //! nothing for the command line, stateright or the runtime.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, is_separator};
 use std::process::Command;
 
@@ -119,25 +119,37 @@ fn the_lists_are_known() {
     assert_eq!(known, found, "`UPDATE=1` rewrites them");
 }
 
-/// The reason stands above the profiles in `Cargo.toml`.
+/// The reason stands above `[profile.dev]` in `Cargo.toml`.
 #[test]
-fn the_protocols_depend_on_nothing_unoptimised() {
+fn no_optimised_package_calls_unoptimised_instances() {
     let manifest = std::fs::read_to_string(crate::root().join("Cargo.toml")).expect("it is there");
-    let settings = manifest.lines().filter(|line| line.contains("opt-level = 0"));
-    let unoptimised =
-        BTreeSet::from_iter(settings.filter_map(|line| line.split(['.', ' ']).next()));
-    assert!(unoptimised.contains("sim-tests"), "{unoptimised:?}");
-    // The tests' own dependencies add features, and with them packages, to those of `seedbed`.
-    let tree =
-        tree(&["--workspace", "--edges", "normal,dev,no-proc-macro", "--no-dedupe"], "depth");
-    let mut below = None;
+    let (_, profile) =
+        manifest.split_once("[profile.dev]\nopt-level = 2\n").expect("it has level 2");
+    let at_level = |level: &str| {
+        let setting = format!("opt-level = {level}");
+        let lines = profile.lines().filter(|line| line.contains(&setting));
+        BTreeSet::from_iter(lines.filter_map(|line| line.split(['.', ' ']).next()))
+    };
+    let unoptimised = at_level("0");
+    let reusing = Vec::from_iter(["1", "\"s\"", "\"z\""].into_iter().flat_map(at_level));
+    assert!(unoptimised.contains("seedbed") && reusing.contains(&"seedbed-supervisor"));
+    // The whole workspace adds features, and with them packages, to the dependencies of each.
+    let tree = tree(&["--workspace", "--edges", "normal,dev,no-proc-macro"], "depth");
+    let mut dependencies = BTreeMap::<&str, Vec<&str>>::new();
+    let mut chain = Vec::new();
     for line in tree.lines().filter(|line| !line.is_empty()) {
         let (depth, package) = line.split_at(line.find(char::is_alphabetic).expect("a name"));
-        let depth: usize = depth.parse().expect("a depth");
         let name = package.split(' ').next().unwrap_or_default();
-        below = below.filter(|top| depth > *top);
-        assert!(below.is_none() || !unoptimised.contains(name), "{name} is not optimised");
-        // Only the roots list their development dependencies.
-        below = below.or((name == "seedbed" && depth > 0).then_some(depth));
+        chain.truncate(depth.parse().expect("a depth"));
+        if let Some(parent) = chain.last() {
+            dependencies.entry(*parent).or_default().push(name);
+        }
+        chain.push(name);
     }
+    let mut unvisited = reusing;
+    while let Some(name) = unvisited.pop() {
+        assert!(!unoptimised.contains(name), "{name} is not optimised");
+        unvisited.extend(dependencies.remove(name).unwrap_or_default());
+    }
+    assert!(!dependencies.contains_key("rustix"), "the supervisor's dependencies were not visited");
 }

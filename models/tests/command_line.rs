@@ -84,7 +84,7 @@ fn a_closed_pipe_ends_quietly() {
         let output = command(args).stdout(closed()).output().expect("seedbed runs");
         assert_eq!((output.status.code(), output.stderr), (Some(0), Vec::new()), "{args:?}");
     }
-    let stale = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/histories/register.jsonl");
+    let stale = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/histories/register.jsonl");
     let output = command(&["judge", stale, "--object", "register"]).stdout(closed()).output();
     let output = output.expect("seedbed runs");
     assert_eq!((output.status.code(), output.stderr), (Some(1), Vec::new()));
@@ -466,7 +466,7 @@ fn the_main_job_is_byte_stable() {
 /// A trace can be exported in every format, and the formats agree.
 #[test]
 fn a_trace_is_exported() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/abd-volatile.json");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/traces/abd-volatile.json");
     let to = |form: &str| {
         let output = seedbed(&["export", file, "--to", form]);
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));

@@ -10,7 +10,8 @@ use tempfile::TempDir;
 
 /// The repository's root folder.
 pub fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the models are in a folder of it")
+    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    folders.find(|folder| folder.join("Cargo.lock").exists()).expect("the tests are in a workspace")
 }
 
 /// Reads a file. A relative path begins at the root.
@@ -48,7 +49,7 @@ pub fn assert_part_current(file: &str, name: &str, text: &str) {
 }
 
 pub fn command(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_seedbed"));
+    let mut command = Command::new(crate::program::path());
     command.args(args);
     command
 }

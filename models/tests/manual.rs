@@ -91,7 +91,8 @@ fn shell(command: &str, folder: &Path) -> Command {
 
 #[cfg(unix)]
 fn shell(command: &str, folder: &Path) -> Command {
-    let programs = Path::new(env!("CARGO_BIN_EXE_seedbed")).parent().expect("a folder");
+    let seedbed = crate::program::path();
+    let programs = seedbed.parent().expect("a folder");
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
     let mut shell = Command::new("sh");
     shell.arg("-c").arg(command).current_dir(folder).env("PATH", path).env_remove("COLUMNS");

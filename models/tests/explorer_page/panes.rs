@@ -51,7 +51,7 @@ fn the_explorer_draws_each_kind_of_partition() -> Result<(), String> {
 #[ignore = "needs chromium"]
 fn the_explorer_shows_a_state_as_a_tree() -> Result<(), String> {
     let browser = &mut Browser::start();
-    let explorer = Explorer::of(&["tests/explorer_page/four-nodes.json"]);
+    let explorer = Explorer::of(&["explorer_page/four-nodes.json"]);
     explorer.open(browser, "");
     browser.waits_for("the run", "one('.picture').ariaBusy === 'false'");
     browser.sees("all four nodes", "all('.state h3').filter(isSeen).length === 4")?;

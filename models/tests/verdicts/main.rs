@@ -17,6 +17,8 @@ mod known_bugs;
 mod large;
 mod matrix_picture;
 mod own_bugs;
+#[path = "../program.rs"]
+mod program;
 mod protocols;
 mod recorded;
 mod reduction;
