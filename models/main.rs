@@ -31,5 +31,6 @@ fn main() -> ExitCode {
     };
     extension.summary = models::overview::summary;
     extension.featured = models::overview::consistency_models;
+    extension.featured_heading = "consistency models";
     seedbed::cli::main_with_extension(models::families(), &models::tested_bugs(), extension)
 }

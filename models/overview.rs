@@ -12,7 +12,8 @@ pub fn summary(scenario: &str) -> Option<&'static str> {
     lines.find_map(|line| line.strip_prefix(scenario)?.strip_prefix(": "))
 }
 
-/// The five consistency models with their protocols. `guarantees.md` begins with them.
+/// The five consistency models with their protocols. `guarantees.md` and plain `seedbed` begin with
+/// them.
 pub fn consistency_models() -> Vec<Section<'static>> {
     vec![
         Section::new("Distributed shared memory (DSM)", &["dsm"]),

@@ -1,6 +1,7 @@
 //! The overviews of plain `seedbed` and of `list`, suggested names, and the width of the output.
 
-use std::process::Output;
+use std::io::{BufRead, BufReader};
+use std::process::{Output, Stdio};
 
 use serde_json::Value;
 
@@ -34,7 +35,8 @@ fn lines(text: &str) -> Vec<String> {
 
 /// Asserts that every line fits, except commands to copy.
 fn assert_fits(text: &str, columns: usize) {
-    for line in text.lines().filter(|line| !line.contains(env!("CARGO_BIN_EXE_seedbed"))) {
+    let program = crate::program::path().display().to_string();
+    for line in text.lines().filter(|line| !line.contains(&program)) {
         // The usage line of the help is never wrapped, and has the name of the program's file.
         let line = line.replacen("Usage: seedbed.exe", "Usage: seedbed", 1);
         assert!(line.chars().count() <= columns, "wider than {columns} columns: {line}");
@@ -62,6 +64,23 @@ fn each_protocol_has_a_line_under_its_problem() {
     ];
     assert_eq!(lines(&text)[..expected.len()], expected, "{text}");
     assert!(!text.contains("violates"), "{text}");
+}
+
+/// The command would go on for a minute, so each line must come when it is known.
+#[test]
+#[ignore = "slow"]
+fn all_verdicts_begin_with_the_five_models_and_the_locks() {
+    let mut seedbed = command(&[]).stdout(Stdio::piped()).spawn().expect("seedbed runs");
+    let lines = BufReader::new(seedbed.stdout.take().expect("it is piped")).lines();
+    let rows = lines.map_while(Result::ok).filter(|line| !line.is_empty()).take(2);
+    let names =
+        Vec::from_iter(rows.filter_map(|row| Some(row.trim().split(' ').next()?.to_owned())));
+    let is_running = seedbed.try_wait().expect("it was started").is_none();
+    seedbed.kill().expect("it can be ended");
+    seedbed.wait().expect("it ends");
+    assert_eq!(names, ["consistency", "dsm"]);
+    assert_eq!(models::families()[0].0, "locks", "they follow the featured protocols");
+    assert!(is_running);
 }
 
 #[test]

@@ -29,6 +29,8 @@ pub struct Extension {
     pub summary: fn(&str) -> Option<&'static str>,
     /// The sections with which `guarantees.md` begins. Those of the problems follow.
     pub featured: fn() -> Vec<Section<'static>>,
+    /// The heading under which the verdicts of all scenarios begin with the featured protocols.
+    pub featured_heading: &'static str,
 }
 
 /// The extension that adds nothing.
@@ -39,6 +41,7 @@ impl Default for Extension {
             run: |_| None,
             summary: |_| None,
             featured: Vec::new,
+            featured_heading: "",
         }
     }
 }

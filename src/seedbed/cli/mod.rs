@@ -219,7 +219,7 @@ fn dispatch(
     }
     let extras = run::Extras { tested, sections: &sections };
     match args.command {
-        None => verdicts::verdicts(catalogue, problems, &args.overview),
+        None => verdicts::verdicts(catalogue, problems, extension, &args.overview),
         Some(Command::Run(options)) => run::run(catalogue, extras, &options),
         Some(Command::Bugs(options)) => run::bugs(catalogue, tested, options),
         Some(Command::Models(many)) => {

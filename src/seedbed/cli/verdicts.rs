@@ -6,6 +6,7 @@ use seedbed_support::plural::{counted, counted_as};
 
 use crate::check::CheckOutcome;
 use crate::process::Progress;
+use crate::report::document::Section;
 use crate::report::guarantees::Guarantee;
 use crate::run::{Agreement, Runner};
 use crate::scenario::AnyScenario;
@@ -13,6 +14,7 @@ use crate::simulate::{Effort, SimulateOptions, Statistics};
 
 use super::args::Overview;
 use super::bar::Bar;
+use super::extension::Extension;
 use super::names::{Problem, Variants, by_protocol, chosen_with_problems, is_broken, properties};
 use super::print::coloured;
 use super::run::{checked, row, tally};
@@ -43,9 +45,17 @@ struct Outcome<'a> {
 }
 
 /// Prints the verdicts of the selected scenarios, a summary, and what to try next.
-pub fn verdicts(catalogue: &[AnyScenario], problems: &[Problem<'_>], options: &Overview) -> Status {
-    let protocols =
+pub fn verdicts(
+    catalogue: &[AnyScenario],
+    problems: &[Problem<'_>],
+    extension: Extension,
+    options: &Overview,
+) -> Status {
+    let mut protocols =
         by_protocol(problems, &chosen_with_problems(catalogue, problems, &options.only)?);
+    if options.only.is_empty() {
+        put_first(&mut protocols, &(extension.featured)(), extension.featured_heading);
+    }
     let count: usize = protocols.iter().map(|variants| variants.scenarios.len()).sum();
     warn!(
         "Checking and simulating {}; `{} --help` lists the commands.",
@@ -59,6 +69,18 @@ pub fn verdicts(catalogue: &[AnyScenario], problems: &[Problem<'_>], options: &O
     verbatim!("\n{}", layout::paragraph(&summary(&outcomes), layout::width()));
     verbatim!("\nTo see more:\n{}", layout::commands(&next(&outcomes), layout::known_width()));
     Ok(worst(outcomes.iter().map(|outcome| outcome.line.agreement)))
+}
+
+/// Moves the protocols of these sections to the front, under one heading.
+fn put_first<'a>(protocols: &mut [Variants<'a>], sections: &[Section<'_>], heading: &'a str) {
+    let mut moved = 0;
+    for name in sections.iter().flat_map(|section| &section.protocols) {
+        if let Some(offset) = protocols[moved..].iter().position(|it| it.protocol == *name) {
+            protocols[moved..=moved + offset].rotate_right(1);
+            protocols[moved].problem = heading;
+            moved += 1;
+        }
+    }
 }
 
 /// Runs the scenarios, and prints each line as soon as it and all lines before it are known. After
@@ -293,6 +315,16 @@ mod tests {
                 ctx.reply(call, ());
             }
         }
+    }
+
+    #[test]
+    fn featured_protocols_come_first_and_the_others_keep_their_order() {
+        let variants = |protocol| Variants { problem: "others", protocol, scenarios: Vec::new() };
+        let mut protocols = ["a", "b", "c", "d", "e"].map(variants);
+        let sections = [Section::new("One", &["d", "missing"]), Section::new("Two", &["b", "d"])];
+        put_first(&mut protocols, &sections, "first");
+        let rows = protocols.map(|it| format!("{} {}", it.problem, it.protocol));
+        assert_eq!(rows, ["first d", "first b", "others a", "others c", "others e"]);
     }
 
     /// A property that one correct variant proves and another violates does not count as proved.
