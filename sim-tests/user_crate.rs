@@ -53,21 +53,21 @@ seedbed = { path = "SEEDBED", features = ["cli"] }
 /// The profile that `seedbed new` writes, and that the manual gives for existing crates.
 fn profile() -> &'static str {
     let template = include_str!("../src/seedbed/cli/new/Cargo.toml.txt");
-    &template[template.find("[profile.dev]").expect("it has a profile")..]
+    &template[template.find("# `cargo test` optimises").expect("it has a profile")..]
 }
-
-/// These tests make only small searches, so they don't wait for any code to be optimised.
-const UNOPTIMISED: &str = "[profile.dev]\nopt-level = 0\npackage.seedbed-engine.opt-level = 0\n";
 
 /// The target folder of users' crates. It is kept between runs.
 fn target() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("users")
 }
 
-/// Writes files into a folder.
+/// Writes files into a folder. An unchanged file keeps its time, and causes no new build.
 fn write_all(folder: &Path, files: &[(&str, &str)]) {
     for (name, text) in files {
         let path = folder.join(name);
+        if std::fs::read_to_string(&path).is_ok_and(|old| old == *text) {
+            continue;
+        }
         std::fs::create_dir_all(path.parent().expect("it is in the folder")).expect("a folder");
         std::fs::write(path, text).expect("a file");
     }
@@ -80,15 +80,20 @@ fn new_crate(name: &str, manifest: &str, files: &[(&str, &str)]) -> PathBuf {
     if folder.exists() {
         std::fs::remove_dir_all(&folder).expect("it is a folder of this test");
     }
+    write_crate(&folder, name, manifest, files);
+    folder
+}
+
+/// Writes the files of a crate, with its profile and this repository's lock file.
+fn write_crate(folder: &Path, name: &str, manifest: &str, files: &[(&str, &str)]) {
     let root = crate::root();
     let manifest = manifest.replace("SEEDBED", &root.to_string_lossy().replace('\\', "\\\\"));
     // Crates with the same name would overwrite each other's binaries, because tests run in
     // parallel.
     let manifest = manifest.replace("NAME", name) + "\n" + profile();
-    write_all(&folder, &[("Cargo.toml", &manifest), (".cargo/config.toml", UNOPTIMISED)]);
-    write_all(&folder, files);
+    write_all(folder, &[("Cargo.toml", &manifest)]);
+    write_all(folder, files);
     std::fs::copy(root.join("Cargo.lock"), folder.join("Cargo.lock")).expect("a lock file");
-    folder
 }
 
 /// Runs cargo in a user's crate, without flags.
@@ -128,7 +133,8 @@ fn as_user(program: &str, folder: &Path) -> Command {
     command
 }
 
-/// The folder of the programs of a user's crate. They are built once for all tests.
+/// The folder of the programs of a user's crate. They are built once for all tests, also if each
+/// test has a process of its own.
 pub fn programs() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| {
@@ -140,7 +146,11 @@ pub fn programs() -> &'static Path {
             ("src/bin/signed.rs", &signed),
         ];
         let files = [&files[..], &DEPLOYED].concat();
-        let folder = new_crate("programs", MANIFEST, &files);
+        let folder = target().join("programs");
+        std::fs::create_dir_all(&folder).expect("a folder");
+        let lock = std::fs::File::create(folder.join("lock")).expect("a file");
+        lock.lock().expect("it can be locked");
+        write_crate(&folder, "programs", MANIFEST, &files);
         let program = built_program(&folder, &["build"]);
         program.parent().expect("it is in a folder").to_owned()
     })

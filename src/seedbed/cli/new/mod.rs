@@ -9,8 +9,9 @@ use super::{Status, UsageError};
 use origin::Origin;
 
 /// The files of a new crate. `{name}` stands for its name, `{crate}` for its name in Rust,
-/// `{seedbed}` for where seedbed comes from, `{others}` for what others need instead, and `{seeds}`
-/// for the number of seeds that CI runs for each change.
+/// `{seedbed}` for where seedbed comes from, `{others}` for what others need instead, `{seeds}`
+/// for the number of seeds that CI runs for each change, and `{profile}` for the option with which
+/// it builds at night.
 const FILES: &[(&str, &str)] =
     &[(".gitignore", "/target\n"), (".github/workflows/test.yml", include_str!("test.yml.txt"))];
 
@@ -65,10 +66,11 @@ pub fn new(options: &New) -> Status {
     };
     // A seed of a service starts real processes, and takes tenths of a second.
     let seeds = if options.service { "200" } else { "2000" };
+    let profile = if options.service { "" } else { " --profile search" };
     let fill = |text: &str| {
         let text = text.replace("{seedbed}", &dependency).replace("{name}", name);
-        let places = if options.service { "its entry" } else { "both of its entries" };
-        let text = text.replace("{others}", &for_others(&origin, places));
+        let text = text.replace("{others}", &for_others(&origin));
+        let text = text.replace("{profile}", profile);
         text.replace("{crate}", &name.replace('-', "_")).replace("{seeds}", seeds)
     };
     let (parts, contents): (&[_], _) = if options.service {
@@ -108,16 +110,15 @@ pub fn new(options: &New) -> Status {
     Ok(0)
 }
 
-/// The comment in `Cargo.toml` on a dependency that only this machine can build. `places` names
-/// the entries that have it.
-fn for_others(origin: &Origin, places: &str) -> String {
+/// The comment in `Cargo.toml` on a dependency that only this machine can build.
+fn for_others(origin: &Origin) -> String {
     if !origin.is_local() {
         return String::new();
     }
     let dependency = origin.for_others().map(|it| it.dependency());
     let dependency = dependency.as_deref().unwrap_or("git = \"ADDRESS\", rev = \"REVISION\"");
     format!(
-        "# Only this machine has this seedbed. For others and for CI, write in {places}:\n\
+        "# Only this machine has this seedbed. For others and for CI, write in its entry:\n\
          # {dependency}\n"
     )
 }
