@@ -1,5 +1,6 @@
-//! `cargo quickstart`: model-checks five consistency models and a lease lock, each in a correct and
-//! a broken variant, and writes the lock's counterexample as a page.
+//! `cargo quickstart`: model-checks five consistency models and a lease lock, each in a correct
+//! variant and in one that a partition or a pause breaks. It then runs a failing seed twice, and
+//! writes the lock's counterexample as a page.
 //!
 //! It builds only these protocols, and no command line. Its exit status is that of `seedbed check`.
 
@@ -12,23 +13,102 @@ use models_locks::lease_lock;
 use models_memory::{abd, eager_release, leased_page, pram};
 use models_replication::sentinel;
 use seedbed::check::CheckOptions;
-use seedbed::run::{Agreement, Report};
-use seedbed::scenario::{AnyScenario, any, named};
+use seedbed::run::{Agreement, Report, Runner};
+use seedbed::scenario::{AnyScenario, Settings, any, named};
+use seedbed::simulate::SimulateOptions;
+use seedbed::trace::Trace;
 
-/// Each subject, with a correct scenario and a broken one.
-const SUBJECTS: [(&str, [&str; 2]); 6] = [
-    ("distributed shared memory (DSM)", ["dsm/leased-paused", "dsm/relies-on-timer"]),
-    ("PRAM", ["pram/lossy", "pram/gives-up"]),
-    ("release consistency", ["eager-release/lossy", "eager-release/hasty"]),
-    ("atomic (linearizable) register", ["abd/lossy", "abd/hasty"]),
-    ("master-slave replication", ["sentinel/semi-sync", "sentinel/async"]),
-    ("lease lock", ["lease-lock/fenced", DRAWN]),
+type Fallible<T> = Result<T, Box<dyn Error>>;
+
+/// A consistency model or a primitive, with a correct scenario and a broken one.
+struct Subject {
+    title: &'static str,
+    /// The fault that the correct scenario tolerates, and that breaks the other one.
+    fault: &'static str,
+    /// A setting that makes both worlds smaller, because this program is not optimised.
+    smaller: Option<&'static str>,
+    correct: &'static str,
+    broken: &'static str,
+}
+
+/// The smallest proofs come first.
+const SUBJECTS: [Subject; 6] = [
+    Subject {
+        title: "PRAM",
+        fault: "partition",
+        smaller: None,
+        correct: "pram/lossy",
+        broken: "pram/gives-up",
+    },
+    Subject {
+        title: "atomic (linearizable) register",
+        fault: "partition",
+        smaller: None,
+        correct: "abd/lossy",
+        broken: SIMULATED,
+    },
+    Subject {
+        title: "lease lock",
+        fault: "pause",
+        smaller: Some("delay=[0,0]"),
+        correct: "lease-lock/paused",
+        broken: DRAWN,
+    },
+    Subject {
+        title: "release consistency",
+        fault: "partition",
+        smaller: None,
+        correct: "eager-release/lossy",
+        broken: "eager-release/hasty",
+    },
+    Subject {
+        title: "master-slave replication",
+        fault: "partition",
+        smaller: None,
+        correct: "sentinel/semi-sync",
+        broken: "sentinel/async",
+    },
+    Subject {
+        title: "distributed shared memory (DSM)",
+        fault: "pause",
+        smaller: Some("pause=1"),
+        correct: "dsm/leased-paused",
+        broken: "dsm/relies-on-timer",
+    },
 ];
 
 /// The scenario whose counterexample becomes a page.
-const DRAWN: &str = "lease-lock/unfenced";
+const DRAWN: &str = "lease-lock/unfenced-paused";
 
-const PAGE: &str = "target/lease-lock-unfenced.html";
+const PAGE: &str = "target/quickstart.html";
+
+/// The scenario whose large world is simulated, and a seed that fails there.
+const SIMULATED: &str = "abd/hasty";
+const SEED: u64 = 7;
+
+/// The times are those of `docs/performance.md`, rounded.
+const NEXT_STEPS: &str = "\
+Next steps, with their times on two cores:
+  cargo run                             # 5 minutes: the verdicts of all included protocols
+  cargo test                            # 5 more: the quick tests
+  cargo install --locked --path models  # 5 minutes: installs the command `seedbed`
+  seedbed new my-protocol               # then `cargo test` there, 1 minute: your own protocol";
+
+impl Subject {
+    /// The settings of the world in which one of the two scenarios is model-checked.
+    fn settings(&self, scenario: &AnyScenario) -> Fallible<Settings> {
+        let assignments = Vec::from_iter(self.smaller.map(str::to_owned));
+        Ok(scenario.settings_with(&scenario.small_settings(), &assignments)?)
+    }
+
+    fn heading(&self) -> String {
+        let heading = format!("{}, under a {}", self.title, self.fault);
+        match self.smaller {
+            Some(assignment) => format!("{heading} (--set '{assignment}')"),
+            None => heading,
+        }
+    }
+}
 
 fn catalogue() -> Vec<AnyScenario> {
     [
@@ -40,6 +120,10 @@ fn catalogue() -> Vec<AnyScenario> {
         any(lease_lock::scenarios()),
     ]
     .concat()
+}
+
+fn find<'a>(catalogue: &'a [AnyScenario], name: &str) -> Fallible<&'a AnyScenario> {
+    Ok(named(catalogue, name).ok_or(format!("there is no scenario {name}"))?)
 }
 
 /// A verdict in one line. A result that is not the expected one is shown in full.
@@ -54,18 +138,43 @@ fn summary(scenario: &AnyScenario, report: &Report) -> String {
     }
 }
 
+/// The trace of a seed of the large world, if the seed fails.
+fn failing_run(scenario: &AnyScenario, seed: u64) -> Fallible<Option<Trace>> {
+    let options = SimulateOptions::of(seed..seed + 1);
+    let report = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &options)?;
+    Ok(report.smallest_failure().map(|failure| failure.counterexample(&scenario.name)))
+}
+
+/// Runs a seed twice, which must fail in the same way both times, and prints both results.
+fn repeat_seed(out: &mut dyn Write, scenario: &AnyScenario, seed: u64) -> Fallible<Agreement> {
+    writeln!(out, "\nseed {seed} of {}, in a large configuration", scenario.name)?;
+    let first = failing_run(scenario, seed)?;
+    let Some(Trace { violation: Some(violation), trace, .. }) = &first else {
+        writeln!(out, "  is not as expected: it violates no property")?;
+        return Ok(Agreement::Otherwise);
+    };
+    let property = &violation.property;
+    writeln!(out, "  first run   violates \"{property}\" in {} steps", trace.len() - 1)?;
+    if failing_run(scenario, seed)? != first {
+        writeln!(out, "  second run  is not as expected: it differs from the first")?;
+        return Ok(Agreement::Otherwise);
+    }
+    writeln!(out, "  second run  is the same, step for step")?;
+    Ok(Agreement::AsExpected)
+}
+
 /// Prints the verdicts, writes the page, and returns the worst agreement with the expected results.
-fn run(out: &mut dyn Write, page: &Path) -> Result<Agreement, Box<dyn Error>> {
+fn run(out: &mut dyn Write, page: &Path) -> Fallible<Agreement> {
     let catalogue = catalogue();
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let mut worst = Agreement::AsExpected;
-    for (subject, names) in SUBJECTS {
-        writeln!(out, "{subject}")?;
-        for name in names {
-            let scenario = named(&catalogue, name).ok_or(format!("there is no scenario {name}"))?;
+    for subject in &SUBJECTS {
+        writeln!(out, "{}", subject.heading())?;
+        for name in [subject.correct, subject.broken] {
+            let scenario = find(&catalogue, name)?;
             let options = CheckOptions { threads, ..CheckOptions::default() };
-            let report = scenario.model_check(&scenario.small_settings(), options)?;
-            writeln!(out, "  {name:<20} {}", summary(scenario, &report))?;
+            let report = scenario.model_check(&subject.settings(scenario)?, options)?;
+            writeln!(out, "  {name:<27} {}", summary(scenario, &report))?;
             worst = worst.max(report.agreement);
             if name == DRAWN {
                 let trace =
@@ -74,7 +183,9 @@ fn run(out: &mut dyn Write, page: &Path) -> Result<Agreement, Box<dyn Error>> {
             }
         }
     }
+    worst = worst.max(repeat_seed(out, find(&catalogue, SIMULATED)?, SEED)?);
     writeln!(out, "\nOpen {} in a browser to see how {DRAWN} fails.", page.display())?;
+    writeln!(out, "\n{NEXT_STEPS}")?;
     Ok(worst)
 }
 
@@ -85,6 +196,7 @@ fn write_page(page: &Path, html: &str) -> Result<(), String> {
 }
 
 fn main() -> ExitCode {
+    seedbed::process::unoptimised::suppress_note();
     match run(&mut std::io::stdout(), Path::new(PAGE)) {
         Ok(agreement) => ExitCode::from(agreement.status()),
         Err(error) => {
@@ -94,33 +206,5 @@ fn main() -> ExitCode {
     }
 }
 
-#[test]
-fn the_verdicts_are_as_expected_and_the_page_is_written() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let (mut out, page) = (Vec::new(), folder.path().join(PAGE));
-    assert_eq!(run(&mut out, &page).expect("it runs"), Agreement::AsExpected);
-    let out = String::from_utf8(out).expect("it is text");
-    assert_eq!((out.matches(" holds in ").count(), out.matches(" violates ").count()), (6, 6));
-    assert!(out.contains("violates \"writes land in grant order\" in 11 steps"), "{out}");
-    let readme = include_str!("../../README.md");
-    for (_, [_, broken]) in SUBJECTS {
-        assert!(readme.contains(broken), "the README does not name {broken}");
-    }
-    let html = std::fs::read_to_string(&page).expect("the page is written");
-    assert!(html.contains("writes land in grant order"));
-}
-
-#[test]
-fn each_correct_scenario_fails_with_the_mistake_of_its_broken_variant() {
-    let catalogue = catalogue();
-    for (_, names) in SUBJECTS {
-        let [correct, broken] = names.map(|name| named(&catalogue, name).expect("it is listed"));
-        assert_eq!(correct.small, broken.small, "{names:?} differ in size");
-        let property = broken.expect(&broken.small).violated().expect("it is broken");
-        let planted = correct.with_bugs_of(broken).with_config_of(broken).expect("one protocol");
-        let planted = planted.with_only_property(property).expect("both have the property");
-        let report = planted.model_check(&correct.small_settings(), CheckOptions::default());
-        let report = report.expect("it can be checked");
-        assert_eq!(report.verdict.violation().map(|it| &*it.property), Some(property), "{report}");
-    }
-}
+#[cfg(test)]
+mod tests;
