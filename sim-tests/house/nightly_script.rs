@@ -12,7 +12,7 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 12] = [
+const PROGRAMS: [(&str, &str); 13] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
@@ -20,6 +20,7 @@ const PROGRAMS: [(&str, &str); 12] = [
     (".ci/arm64", ""),
     (".ci/arm64-examples", ""),
     (".ci/containers", ""),
+    (".ci/platforms", ""),
     (".ci/wine", ""),
     ("sim-tests/existing-tests/measure.py", ""),
     ("target/debug/examples/confine", ""),
@@ -148,9 +149,9 @@ fn each_slow_test_is_in_one_part() {
 #[test]
 fn ci_runs_all_other_ignored_tests_that_need_no_outside_data() {
     let script = fs::read_to_string(crate::root().join(".ci/run")).unwrap();
-    let command =
-        "cargo test --tests --no-fail-fast -- --ignored --skip nightly --skip external_ ||";
-    assert!(script.contains(command));
+    let options = "=(--tests --no-fail-fast -- --ignored --skip nightly --skip external_)\n";
+    assert!(script.contains(&format!("slow_tests{options}")));
+    assert!(script.contains(r#"cargo test "${tested[@]}" "${slow_tests[@]}" ||"#));
 }
 
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
