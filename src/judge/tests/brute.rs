@@ -11,6 +11,8 @@ pub struct One {
     session: u32,
     place: usize,
     key: String,
+    /// The index of the first access with this key.
+    key_number: usize,
     value: Option<String>,
     writes: bool,
     /// True if the access neither reads nor writes.
@@ -42,6 +44,9 @@ pub struct Brute {
 /// For each read the write that it returned.
 type Sources = Vec<Option<usize>>;
 
+/// A bit for each access.
+type Set = u64;
+
 impl Brute {
     pub fn new(history: &History<Op, Ret>, guards: Guards) -> Brute {
         let quiet = history.marks().first().map(|mark| mark.time);
@@ -63,6 +68,7 @@ impl Brute {
                 session: call.session,
                 place: all.iter().filter(|one| one.session == call.session).count(),
                 key: call.op.key.clone(),
+                key_number: all.iter().take_while(|one| one.key != call.op.key).count(),
                 value,
                 writes,
                 fence,
@@ -183,7 +189,7 @@ impl Brute {
 
     fn same_key(&self, a: usize, b: usize) -> bool {
         let (one, other) = (&self.all[a], &self.all[b]);
-        one.key == other.key && !one.fence && !other.fence
+        one.key_number == other.key_number && !one.fence && !other.fence
     }
 
     fn release_rule(&self, a: usize, b: usize) -> bool {
@@ -243,36 +249,71 @@ impl Brute {
         explained: &dyn Fn(usize) -> bool,
         before: &dyn Fn(usize, usize) -> bool,
     ) -> bool {
-        let members: Vec<usize> = (0..self.all.len()).filter(|a| member(*a)).collect();
-        self.prolong(sources, &members, explained, before, &mut Vec::new())
+        let members = self.set(member);
+        self.prolong(sources, members, explained, &self.earlier(members, before), &mut Vec::new())
     }
 
+    fn set(&self, is_in: &dyn Fn(usize) -> bool) -> Set {
+        (0..self.all.len()).fold(0, |set, a| set | Set::from(is_in(a)) << a)
+    }
+
+    /// For each of the members, those that are before it.
+    fn earlier(&self, members: Set, before: &dyn Fn(usize, usize) -> bool) -> Vec<Set> {
+        let mut earlier = vec![0; self.all.len()];
+        for b in Members(members) {
+            for a in Members(members) {
+                if before(a, b) {
+                    earlier[b] |= 1 << a;
+                }
+            }
+        }
+        earlier
+    }
+
+    /// Whether the `rest` can follow an order in which these are the writes.
     fn prolong(
         &self,
         sources: &Sources,
-        members: &[usize],
+        rest: Set,
         explained: &dyn Fn(usize) -> bool,
-        before: &dyn Fn(usize, usize) -> bool,
-        order: &mut Vec<usize>,
+        earlier: &[Set],
+        writes: &mut Vec<usize>,
     ) -> bool {
-        let rest: Vec<usize> = members.iter().copied().filter(|a| !order.contains(a)).collect();
-        rest.is_empty()
-            || rest.iter().any(|&next| {
-                let last =
-                    order.iter().rev().filter(|a| self.all[**a].writes && self.same_key(**a, next));
-                let mut last = last.map(|write| Some(*write)).chain([None]).take(self.lag + 1);
-                let legal = self.all[next].writes
-                    || self.all[next].fence
-                    || !explained(next)
-                    || last.any(|write| write == sources[next]);
-                if !legal || rest.iter().any(|other| before(*other, next)) {
-                    return false;
-                }
-                order.push(next);
-                let found = self.prolong(sources, members, explained, before, order);
-                order.pop();
+        let mut ready_writes = 0;
+        for next in Members(rest) {
+            if earlier[next] & rest != 0 {
+                continue;
+            }
+            let one = &self.all[next];
+            if one.writes {
+                ready_writes |= 1 << next;
+            } else if one.fence || !explained(next) || self.is_recent(sources[next], next, writes) {
+                // This changes no value, so it never has to wait.
+                return self.prolong(sources, rest & !(1 << next), explained, earlier, writes);
+            }
+        }
+        rest == 0
+            || Members(ready_writes).any(|next| {
+                writes.push(next);
+                let found = self.prolong(sources, rest & !(1 << next), explained, earlier, writes);
+                writes.pop();
                 found
             })
+    }
+
+    /// Whether a read may return `source` after these writes.
+    fn is_recent(&self, source: Option<usize>, read: usize, mut writes: &[usize]) -> bool {
+        let mut newer = 0;
+        while let [older @ .., last] = writes {
+            if self.same_key(*last, read) {
+                if source == Some(*last) {
+                    return newer <= self.lag;
+                }
+                newer += 1;
+            }
+            writes = older;
+        }
+        source.is_none() && newer <= self.lag
     }
 
     /// For each session an order of all writes and its own reads, for all keys or a single one.
@@ -356,26 +397,25 @@ impl Brute {
         all_see: &dyn Fn(usize) -> bool,
         before: &dyn Fn(usize, usize) -> bool,
     ) -> bool {
-        let mut seen = std::collections::BTreeSet::new();
-        self.some_order(&|_, _| false, &mut |order| {
-            let at = |a: usize| order.iter().position(|w| *w == a);
-            let mut by_key = order.to_vec();
-            by_key.sort_by_key(|a| (self.all[*a].key.clone(), at(*a)));
-            seen.insert(by_key)
-                && self.sessions().into_iter().all(|session| {
-                    let member = |a: usize| {
-                        let one = &self.all[a];
-                        let gives = one.writes || (one.fence && one.releases);
-                        gives || one.session == session || all_see(a)
-                    };
-                    let agreed = |a: usize, b: usize| {
-                        self.all[a].writes
-                            && self.all[b].writes
-                            && self.same_key(a, b)
-                            && at(a) < at(b)
-                    };
-                    self.serial(sources, &member, &|_| true, &|a, b| before(a, b) || agreed(a, b))
-                })
+        let views = Vec::from_iter(self.sessions().into_iter().map(|session| {
+            self.set(&|a| {
+                let one = &self.all[a];
+                let gives = one.writes || (one.fence && one.releases);
+                gives || one.session == session || all_see(a)
+            })
+        }));
+        let earlier = self.earlier(self.set(&|_| true), before);
+        // Only the order within each key matters, so the keys come one after the other.
+        let by_key = |a: usize, b: usize| {
+            self.all[a].key_number < self.all[b].key_number
+                || (self.same_key(a, b) && earlier[b] >> a & 1 == 1)
+        };
+        self.some_order(&by_key, &mut |order| {
+            let mut agreed = earlier.clone();
+            for pair in order.windows(2).filter(|pair| self.same_key(pair[0], pair[1])) {
+                agreed[pair[1]] |= 1 << pair[0];
+            }
+            views.iter().all(|it| self.prolong(sources, *it, &|_| true, &agreed, &mut Vec::new()))
         })
     }
 
@@ -505,10 +545,11 @@ impl Brute {
     fn synchronised(&self, sources: &Sources, rule: &dyn Fn(usize, usize) -> bool) -> bool {
         let syncs: Vec<usize> = (0..self.all.len()).filter(|a| self.sync(*a)).collect();
         permutations(&syncs, &|a, b| self.waits(a, b), &mut Vec::new(), &mut |order| {
-            let at = |a: usize| order.iter().position(|s| *s == a);
+            let mut at = vec![0; self.all.len()];
+            order.iter().enumerate().for_each(|(place, a)| at[*a] = place);
             let before = |a: usize, b: usize| {
                 (self.so(a, b) && (self.same_key(a, b) || rule(a, b)))
-                    || (self.sync(a) && self.sync(b) && at(a) < at(b))
+                    || (self.sync(a) && self.sync(b) && at[a] < at[b])
             };
             self.coherent(sources, &|a| self.sync(a), &before)
         })
@@ -534,6 +575,22 @@ impl Brute {
                     }
                 }
             })
+    }
+}
+
+/// The accesses in a set.
+struct Members(Set);
+
+impl Iterator for Members {
+    type Item = usize;
+
+    fn next(&mut self) -> Option<usize> {
+        if self.0 == 0 {
+            return None;
+        }
+        let first = self.0.trailing_zeros() as usize;
+        self.0 &= self.0 - 1;
+        Some(first)
     }
 }
 

@@ -53,18 +53,21 @@ impl Store {
     }
 
     fn is_serializable(&self, case: &Case, is_strict: bool) -> bool {
+        // For each transaction, a bit for each one that it must follow.
+        let earlier = Vec::from_iter(case.txns.iter().map(|txn| {
+            let blocks = |(_, other): &(usize, &Txn)| {
+                other.end < txn.begin && (is_strict || other.process == txn.process)
+            };
+            case.txns.iter().enumerate().filter(blocks).map(|(index, _)| 1 << index).sum::<u64>()
+        }));
         let mut open = vec![(0_u64, vec![None; self.keys])];
         let mut seen = BTreeSet::new();
         while let Some((done, state)) = open.pop() {
-            let waiting = case.txns.iter().enumerate().filter(|(index, _)| done >> index & 1 == 0);
             if done.count_ones() as usize == case.txns.len() {
                 return true;
             }
-            for (index, txn) in waiting.clone() {
-                let blocks = |(_, other): (usize, &Txn)| {
-                    other.end < txn.begin && (is_strict || other.process == txn.process)
-                };
-                if waiting.clone().any(blocks) {
+            for (index, txn) in case.txns.iter().enumerate() {
+                if done >> index & 1 == 1 || earlier[index] & !done != 0 {
                     continue;
                 }
                 let (mut next, mut is_legal) = (state.clone(), true);

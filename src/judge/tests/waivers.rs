@@ -124,6 +124,8 @@ fn add_cycles(edges: &[Edge], path: Vec<Edge>, cycles: &mut Vec<Vec<Edge>>) {
 struct Cycle {
     /// The kinds of its edges, twice around.
     kinds: String,
+    /// The number of its rw edges.
+    misses: usize,
     names: Vec<String>,
     is_lost_update: bool,
     sees_then_misses: bool,
@@ -160,18 +162,22 @@ impl Cycle {
         names.extend(special.map(str::to_owned));
         let step = |kind| edges.iter().find(|edge| edge.kind == kind).map(|edge| edge.step);
         let is_lost_update = special == Some("lost-update");
-        Cycle { kinds, names, is_lost_update, sees_then_misses: step('r') < step('a') }
+        Cycle { kinds, misses, names, is_lost_update, sees_then_misses: step('r') < step('a') }
     }
 
     fn violates(&self, model: &str) -> bool {
-        let has = |kinds: &str| self.kinds.contains(kinds);
+        let has = |kinds: &str| match *kinds.as_bytes() {
+            // This is much faster than a search for a text.
+            [kind] => self.kinds.as_bytes().contains(&kind),
+            _ => self.kinds.contains(kinds),
+        };
         let is_strong = model.starts_with("str");
         if has("t") && (!is_strong || model.contains("session"))
             || has("p") && !is_strong && model != "causal"
         {
             return false;
         }
-        let is_single = self.kinds.matches('a').count() == 2;
+        let is_single = self.misses == 1;
         let is_pair = is_single && self.kinds.len() == 4;
         match model.trim_start_matches("strong-").trim_start_matches("session-") {
             "read-uncommitted" => !has("a") && !has("r"),
@@ -203,9 +209,10 @@ fn waived_cycles_agree_with_the_definition() {
         }));
         let holding_with = |waived: &BTreeSet<&str>| {
             let is_waived = |cycle: &Cycle| cycle.names.iter().any(|name| waived.contains(&**name));
+            let counted = orders.iter().map(|cycles| cycles.iter().filter(|it| !is_waived(it)));
+            let counted = Vec::from_iter(counted.map(Vec::from_iter));
             let holds = |model: &&str| {
-                let is_fine = |cycle| is_waived(cycle) || !cycle.violates(model);
-                orders.iter().any(|cycles| cycles.iter().all(is_fine))
+                counted.iter().any(|cycles| !cycles.iter().any(|cycle| cycle.violates(model)))
             };
             Vec::from_iter(models.iter().copied().filter(holds))
         };
