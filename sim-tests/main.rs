@@ -20,6 +20,7 @@ mod files;
 mod first_protocol;
 #[cfg(madsim)]
 mod go_programs;
+mod hashing;
 mod house;
 mod interface;
 mod links;

@@ -157,9 +157,8 @@ fn a_long_proof_keeps_its_counts_and_its_tries_stay_in_its_world() {
 fn the_seeds_of_a_list_run_after_an_incomplete_check() {
     let suite = Suite { states_max: 1_000, seeds: 0..5, ..Suite::default() };
     // Only the large world is wrong, or the last try of the check would find that.
-    let counters =
-        Scenario::<Counter>::with_config(4).nodes(12).clients(0).large(|it| it.nodes(13));
-    let counters = counters.always(BELOW, |it| it.nodes().filter(|node| node.0 == 4).count() < 13);
+    let counters = Scenario::<Counter>::with_config(4).nodes(5).clients(0).large(|it| it.nodes(6));
+    let counters = counters.always(BELOW, |it| it.nodes().filter(|node| node.0 == 4).count() < 6);
     let [(_, check), (name, seeds)] = &failures(counters, &suite)[..] else {
         panic!("the check and the seeds must fail")
     };

@@ -3,12 +3,14 @@
 //! It uses nothing of seedbed but the numbers of nodes. It has no packets for resets and no timers:
 //! a break marks both ends at once, and a step is either required or only possible.
 
-use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
 
 use seedbed::prelude::NodeId;
 
 use super::script::{Host, Process, Script, Seen};
 use super::scripted::Outcomes;
+use crate::hashing::StateSet;
 
 /// The settings of a world, and the budgets of its faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -95,7 +97,8 @@ pub fn outcomes(scripts: &[Script], settings: Settings, states_max: usize) -> Op
     for node in NodeId::all(scripts.len() as u8) {
         stack = stack.into_iter().flat_map(|state| state.first_boots(node, scripts)).collect();
     }
-    let mut visited = HashSet::<State>::from_iter(stack.clone());
+    let mut stack = Vec::from_iter(stack.into_iter().map(Rc::new));
+    let mut visited = StateSet::from_iter(stack.clone());
     let mut outcomes = Outcomes::default();
     while let Some(state) = stack.pop() {
         let mut steps = Steps { scripts, next: Vec::new(), is_any_required: false };
@@ -105,7 +108,8 @@ pub fn outcomes(scripts: &[Script], settings: Settings, states_max: usize) -> Op
             outcomes.at_end.insert(logs.clone());
         }
         outcomes.reachable.insert(logs);
-        stack.extend(steps.next.into_iter().filter(|next| visited.insert(next.clone())));
+        stack
+            .extend(steps.next.into_iter().map(Rc::new).filter(|it| visited.insert(Rc::clone(it))));
         if visited.len() > states_max {
             return None;
         }

@@ -2,7 +2,7 @@
 //! (`docs/semantics.md`, *Retransmissions*) misses no state of the nodes that short concrete queues
 //! reach, also after breaks and crashes.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use rand_chacha::ChaCha8Rng;
@@ -14,6 +14,7 @@ use seedbed::prelude::*;
 use seedbed::world::World;
 
 use super::{check, over_connections};
+use crate::hashing::StateSet;
 use crate::random_cases::times;
 
 /// How many messages the concrete search keeps in flight.
@@ -112,7 +113,7 @@ fn with_concrete_queues(world: &Scenario<Beacon>) -> BTreeSet<Nodes> {
     let instance = world.instance();
     let mut found = Vec::from_iter(World::starts(&instance).map(|(start, _)| start));
     #[expect(clippy::mutable_key_type, reason = "what is mutable is no part of the state")]
-    let mut visited = HashSet::<World>::from_iter(found.clone());
+    let mut visited = StateSet::<World>::from_iter(found.clone());
     for next in 0..3_000 {
         let Some(state) = found.get(next).cloned() else { break };
         let successors = state.enabled().into_iter().map(|action| state.after(&action).unwrap());

@@ -1,7 +1,7 @@
 //! Random protocols on FIFO links and unsynced disks, against a search that shares no code with the
 //! testbed. It keeps real queues of up to four messages, and the list of all unsynced saves.
 
-use std::collections::{BTreeSet, HashSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::prelude::*;
@@ -9,6 +9,7 @@ use seedbed::run::CheckReport;
 use seedbed::scenario::AnyScenario;
 
 use super::simulated;
+use crate::hashing::StateSet;
 use crate::random::Feature::*;
 use crate::random::{Dice, Instruction, Machine, Mix, Table, Trigger};
 use crate::random_cases::is_needed;
@@ -134,7 +135,7 @@ fn brute_force(world: &Scenario<Machine>) -> Option<BTreeSet<View>> {
     let (losses, crashes, lost_saves) = (faults.losses, faults.crashes, faults.lost_saves);
     let mut start = PlainWorld { nodes: Default::default(), losses, crashes, lost_saves };
     (0..2).for_each(|node| start.boot(node, table));
-    let (mut seen, mut waiting) = (HashSet::from([start.clone()]), vec![start]);
+    let (mut seen, mut waiting) = (StateSet::from_iter([start.clone()]), vec![start]);
     while let Some(world) = waiting.pop() {
         for next in (0..2).flat_map(|node| world.successors(node, table)) {
             let fits = next.nodes.iter().all(|node| node.inbox.len() <= QUEUE_MAX);

@@ -1,7 +1,8 @@
 //! A plain search of a case, and the states in which its fair runs can stay.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
+use crate::hashing::StateMap;
 use crate::random::components;
 
 use super::case::{Case, Observation};
@@ -28,7 +29,8 @@ impl Graph {
     /// `None` if the case has too many states or messages.
     pub fn of(case: &Case) -> Option<Graph> {
         let (mut states, mut edges) = (vec![State::first(case)], Vec::new());
-        let mut numbers = HashMap::from([(State::first(case), 0)]);
+        let mut numbers = StateMap::with_capacity_and_hasher(STATES_MAX, Default::default());
+        numbers.insert(State::first(case), 0);
         while let Some(state) = states.get(edges.len()) {
             if states.len() > STATES_MAX || state.in_flight() > MESSAGES_MAX {
                 return None;

@@ -1,9 +1,10 @@
 //! The graph of a world, from the interpreter alone: no cache, no reduction and no abstraction.
 
-use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use seedbed::world::{Instance, Transition, TransitionKind, World};
+
+use crate::hashing::{StateMap, StateSet};
 
 /// A world with more messages in flight is not expanded, because their number may have no bound.
 const MESSAGES_MAX: usize = 4;
@@ -31,7 +32,7 @@ impl Graph {
     /// The graph from these starts; `None` if it has too many worlds.
     #[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
     pub fn explore(starts: Vec<World>, worlds_max: usize) -> Option<Graph> {
-        let mut numbers: HashMap<World, usize> = starts.iter().cloned().zip(0..).collect();
+        let mut numbers: StateMap<World, usize> = starts.iter().cloned().zip(0..).collect();
         let (edges, frontier) = (Vec::new(), Set::new());
         let mut graph = Graph { starts: starts.len(), worlds: starts, edges, frontier };
         while let Some(world) = graph.worlds.get(graph.edges.len()).cloned() {
@@ -123,7 +124,7 @@ impl Graph {
 /// All worlds of an instance; `None` if they are too many, or if messages pile up.
 pub fn reachable(instance: &Arc<Instance>, worlds_max: usize) -> Option<Vec<World>> {
     let mut open: Vec<_> = World::starts(instance).map(|(world, _)| world).collect();
-    let (mut seen, mut all) = (HashSet::<_>::from_iter(open.clone()), Vec::new());
+    let (mut seen, mut all) = (StateSet::from_iter(open.clone()), Vec::new());
     while let Some(world) = open.pop() {
         let next = world.enabled().into_iter().map(|it| world.after(&it).expect("it is enabled"));
         open.extend(next.filter(|next| seen.insert(next.clone())));
