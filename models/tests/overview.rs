@@ -1,5 +1,6 @@
 //! The overviews of plain `seedbed` and of `list`, suggested names, and the width of the output.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::process::{Output, Stdio};
 
@@ -145,15 +146,22 @@ fn list_says_what_each_protocol_is() {
     let texts = [&["list"][..], &["list", "--verbose"]].map(|args| printed(args, Some(80)));
     let [overview, verbose] = texts.map(|text| lines(&text).join(" "));
     let readme = read("models/README.md");
+    let mut protocols = BTreeMap::<_, Vec<&str>>::new();
     for row in json["scenarios"].as_array().expect("a list") {
         let [name, protocol, summary] = ["scenario", "protocol", "summary"]
             .map(|key| row[key].as_str().unwrap_or_else(|| panic!("no {key} in {row}")));
-        let line = readme.lines().find(|line| line.contains(&format!(".rs) | {summary} |")));
+        protocols.entry((protocol, summary)).or_default().push(name);
+    }
+    for ((protocol, summary), names) in protocols {
+        let cell = format!(".rs) | {summary} |");
+        let line = readme.lines().find(|line| line.contains(&cell));
         let file = line.and_then(|line| line.split(['(', ')']).nth(1)).expect("the table has it");
         let verdicts = read(format!("models/{}", file.replace(".rs", ".txt")));
-        assert!(verdicts.contains(&format!("check {name}\n")), "{name} is not in {file}");
-        assert!(overview.contains(summary), "{name}");
-        assert_eq!(verbose.matches(&format!("{protocol}: {summary}")).count(), 1, "{name}");
+        for name in names {
+            assert!(verdicts.contains(&format!("check {name}\n")), "{name} is not in {file}");
+        }
+        assert!(overview.contains(summary), "{protocol}");
+        assert_eq!(verbose.matches(&format!("{protocol}: {summary}")).count(), 1, "{protocol}");
     }
     let one = printed(&["list", "kafka/hanging-transaction"], None);
     assert!(one.starts_with("kafka: Kafka's transactions on one partition"), "{one}");
@@ -176,9 +184,13 @@ fn a_part_of_a_name_suggests_names() {
 #[test]
 #[ignore = "slow"]
 fn overviews_and_help_fit_the_columns() {
-    let verbose = [&TWO_PROBLEMS[..], &["--verbose"]].concat();
+    // These variants have the widest cells of `lock-row`, and need no long proof.
+    let widest = ["lock-row/client-time", "lock-row/reversed-test", "lock-row/lossy"];
+    let names = widest.into_iter().chain(["lock-row/alone", "ring-election"]);
+    let overview = Vec::from_iter(names.flat_map(|name| ["--only", name]));
+    let verbose = [&overview[..], &["--verbose"]].concat();
     let commands = [
-        &TWO_PROBLEMS[..],
+        &overview[..],
         &verbose,
         &["list"],
         &["list", "raft"],
@@ -219,12 +231,12 @@ fn threads_and_jobs_are_the_same_option() {
     let out = folder.path().display().to_string();
     let shard = format!("{out}/shard-0-of-1.json");
     let commands = [
-        &["--only", "lock-row"][..],
-        &["check", "lock-row"],
+        &["--only", "lock-row/client-time"][..],
+        &["check", "lock-row/client-time"],
         &["simulate", "lock-row/client-time", "--shard", "0/1", "--out", &out],
         &["merge", &shard],
         &["run", "raft-node", "--seeds", "0..20"],
-        &["cover", "lock-row", "--seeds", "10"],
+        &["cover", "raft-node", "--seeds", "10"],
         &["reduce", "raft-node"],
     ];
     for flag in ["--threads", "--jobs"] {

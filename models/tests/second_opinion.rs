@@ -5,6 +5,7 @@
 //! broken variants, and on random histories.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::hash::BuildHasherDefault;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
@@ -17,7 +18,7 @@ use seedbed::judge::{Calls, Verdict, model_named};
 use seedbed::protocol::Protocol;
 use seedbed::scenario::{Instance, Record, Scenario};
 use seedbed::world;
-use seedbed::world::World;
+use seedbed::world::{Digest, World};
 
 use models::memory::variables::{Data, Var};
 use models::memory::{lazy_release, pram, variables};
@@ -149,10 +150,11 @@ fn of_lazy_release(op: &lazy_release::Op, ret: Option<&lazy_release::Ret>) -> Op
 
 /// All distinct histories of a world.
 #[expect(clippy::mutable_key_type, reason = "what a step has looked at is no part of a world")]
-fn histories(instance: &Arc<Instance>) -> HashSet<Arc<world::Record>> {
-    let mut seen: HashSet<World> = World::starts(instance).map(|(world, _)| world).collect();
+fn histories(instance: &Arc<Instance>) -> HashSet<Arc<world::Record>, BuildHasherDefault<Digest>> {
+    let mut seen: HashSet<World, BuildHasherDefault<Digest>> =
+        World::starts(instance).map(|(world, _)| world).collect();
     let mut open: Vec<World> = seen.iter().cloned().collect();
-    let mut histories = HashSet::new();
+    let mut histories = HashSet::default();
     while let Some(world) = open.pop() {
         histories.insert(Arc::clone(&world.system.history));
         for action in world.enabled() {
@@ -165,35 +167,41 @@ fn histories(instance: &Arc<Instance>) -> HashSet<Arc<world::Record>> {
     histories
 }
 
-/// Compares a property's judge with an independent check on all histories of a scenario's
-/// world. Returns how many histories both allow, and how many both forbid.
-fn compared<P: Protocol>(
+/// The name of a property, and an independent check of it.
+type Check<P> = (&'static str, fn(&Record<'_, P>) -> bool);
+
+/// Compares the judges of properties with independent checks on all histories of a scenario's
+/// world. Returns for each how many histories both allow, and how many both forbid.
+fn compared<P: Protocol, const N: usize>(
     scenario: &Scenario<P>,
-    name: &str,
-    opinion: impl Fn(&Record<'_, P>) -> bool,
-) -> (usize, usize) {
+    checks: [Check<P>; N],
+) -> [(usize, usize); N] {
     let mut scenario = scenario.clone();
-    scenario.properties.retain(|property| property.name() == name);
+    scenario.properties.retain(|property| checks.iter().any(|it| it.0 == property.name()));
     let instance = scenario.instance();
     let histories = histories(&instance);
-    let allowed = histories.iter().filter(|history| {
-        let judged = instance.machine.judge(0, history);
-        let words = || history.words(&*instance.machine);
-        let expected = opinion(&Record::of(history, &instance));
-        let holds = matches!(judged, Verdict::Holds(_));
-        assert_eq!(holds, expected, "{name}: {judged:?}: {:?}", words());
-        expected
-    });
-    let allowed = allowed.count();
-    (allowed, histories.len() - allowed)
+    checks.map(|(name, opinion)| {
+        let property = scenario.properties.iter().position(|it| it.name() == name);
+        let property = property.expect("the scenario has it");
+        let allowed = histories.iter().filter(|history| {
+            let judged = instance.machine.judge(property, history);
+            let words = || history.words(&*instance.machine);
+            let expected = opinion(&Record::of(history, &instance));
+            let holds = matches!(judged, Verdict::Holds(_));
+            assert_eq!(holds, expected, "{name}: {judged:?}: {:?}", words());
+            expected
+        });
+        let allowed = allowed.count();
+        (allowed, histories.len() - allowed)
+    })
 }
 
 #[test]
 #[ignore = "slow"]
 fn both_judges_agree_on_every_history_of_the_small_worlds() {
     let unordered = pram::scenarios().remove(1);
-    let (fine, broken) =
-        compared(&unordered, "pram", |record| is_pipelined(&programs(record, of_pram)));
+    let [(fine, broken)] =
+        compared(&unordered, [("pram", |record| is_pipelined(&programs(record, of_pram)))]);
     assert!(fine > 20 && broken > 5, "pram: {fine} and {broken}");
     // Lost notices, and reads under another variable's lock.
     let correct = lazy_release::scenarios().remove(0);
@@ -203,13 +211,11 @@ fn both_judges_agree_on_every_history_of_the_small_worlds() {
     ];
     let mut told = [(0, 0); 2];
     for scenario in variants {
-        let lazy = compared(&scenario, "lazy-release", |record| {
-            is_lazily_released(&programs(record, of_lazy_release))
-        });
-        let sequential = compared(&scenario, "sequential", |record| {
-            explains(&programs(record, of_lazy_release))
-        });
-        for (sum, (fine, broken)) in told.iter_mut().zip([lazy, sequential]) {
+        let checks: [Check<_>; 2] = [
+            ("lazy-release", |record| is_lazily_released(&programs(record, of_lazy_release))),
+            ("sequential", |record| explains(&programs(record, of_lazy_release))),
+        ];
+        for (sum, (fine, broken)) in told.iter_mut().zip(compared(&scenario, checks)) {
             *sum = (sum.0 + fine, sum.1 + broken);
         }
     }

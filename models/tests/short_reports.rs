@@ -59,12 +59,12 @@ fn check_lists_steps_as_replay_does() {
 #[test]
 fn an_incomplete_check_names_flags_that_complete_it() {
     for flag in ["--max-transitions", "--max-states"] {
-        let stopped = printed(&format!("check lease-lock/fenced {flag} 300000"), 3);
-        assert!(stopped.contains("stopped at 300000 transitions"), "{stopped}");
+        let stopped = printed(&format!("check lease-lock/lossy {flag} 10000"), 3);
+        assert!(stopped.contains("stopped at 10000 transitions"), "{stopped}");
         assert!(stopped.contains("`--set calls=1` checks a smaller"), "{stopped}");
-        assert!(stopped.ends_with(" lease-lock/fenced --max-transitions 3000000\n"), "{stopped}");
+        assert!(stopped.ends_with(" lease-lock/lossy --max-transitions 100000\n"), "{stopped}");
     }
-    printed("check lease-lock/fenced --max-transitions 3000000", 0);
+    printed("check lease-lock/lossy --max-transitions 100000", 0);
     let after_dashes = printed("check --max-transitions 10 -- abd/lossy", 3);
     assert!(
         after_dashes.ends_with(" check --max-transitions 100 -- abd/lossy\n"),

@@ -26,10 +26,10 @@ fn edit(path: &Path, change: impl FnOnce(&mut Value)) {
 #[test]
 #[ignore = "slow"]
 fn a_checkpoint_of_an_earlier_form_of_the_scenario_is_stale() {
-    let (folder, check) = (temporary(), "check lease-lock/fenced");
+    let (folder, check) = (temporary(), "check lease-lock/lossy");
     let folder = folder.path();
     run(folder, &format!("{check} --checkpoint saved --max-depth 5"));
-    let search = "lease-lock/fenced (nodes=3) --reduce dead in version 0.1.0+00000000";
+    let search = "lease-lock/lossy (nodes=3) --reduce dead in version 0.1.0+00000000";
     edit(&folder.join("saved/run-0-process-0"), |header| header["search"] = json!(search));
     assert_ends(&run(folder, "check lease-lock/unfenced --resume saved"), 2, "search `lease-lock");
     let resumed = run(folder, &format!("{check} --resume saved --processes 2"));
