@@ -134,7 +134,8 @@ fn a_run_with_a_spared_point_replays() {
 }
 
 fn a_segmentation_fault_after_a_disk_error_is_a_violation() {
-    let command = test("none", "--nemesis disk-error --seeds 0..4 --set spared-points=sync");
+    let options = "--nemesis disk-error --seeds 0..4 --set spared-points=sync --max-steps 0";
+    let command = test("none", options);
     assert!(!seedbed_supervisor::Failure::Exited(139).is_deliberate());
     for (signal, status, text) in [("ABRT", 0, "has exited"), ("SEGV", 1, "killed by SIGSEGV")] {
         let script = format!("(while echo >> a; do sleep 0.1; done; kill -{signal} $$) & :");
@@ -259,7 +260,9 @@ fn a_program_is_crashed_between_two_calls() {
     };
     let printed = folder.expect(&sparing("write set, after truncate set"), 0, "and spare ");
     assert!(!printed.contains("matches no point"), "{printed}");
-    folder.expect(&sparing("write sets"), 1, "the spared point `write sets` matches no point");
+    let misspelt = "--nemesis crash --seeds 0..10 --set 'spared-points=write sets' --max-steps 0";
+    let note = "the spared point `write sets` matches no point";
+    folder.expect(&program(misspelt, "in-place"), 1, note);
     assert!(!folder.expect(&sparing("all"), 0, "no violation").contains("faults hit"));
     folder.expect(&sparing("recovery"), 1, sentence);
     folder.expect(&sparing("boot"), 2, "`boot` names no point");

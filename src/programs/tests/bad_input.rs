@@ -108,7 +108,10 @@ fn a_misbehaving_program_is_named_with_its_step() {
     ] {
         let folder = Folder::new();
         folder.write("node.sh", &format!("{FUNCTIONS}\n{script}\ncat >/dev/null\n"));
-        folder.expect("test -w echo --node-count 1 --seeds 0 --memory 100M sh node.sh", 1, message);
+        let limit = if message.contains("computes") { "--cpu-limit 0.5s" } else { "" };
+        let test =
+            format!("test -w echo --node-count 1 --seeds 0 --memory 100M {limit} sh node.sh");
+        folder.expect(&test, 1, message);
         assert_eq!(nodes_in(&folder), 0, "{script}");
     }
 }

@@ -273,13 +273,12 @@ fn a_check_that_hangs_is_a_failure() {
 
 fn too_much_is_refused_or_sampled() {
     let (folder, check) = (folder(), "--check '! grep -aqsvx \"[0-9]*\" log'");
-    let many =
-        |count: u32| format!("sh -c 'for n in $(seq {count}); do echo $n >> log; done; echo a'");
-    let sample = format!("{check} --no-power-loss --points 5");
-    for text in ["more than 5 points, so only a sample", "incomplete after 6 states at 5 of 51"] {
-        folder.expect(&crash(&sample, &many(50)), 3, text);
-    }
-    folder.expect(&crash(check, &many(1_000_000)), 2, "more than 50000 points");
+    let many = "sh -c 'for n in $(seq 50); do echo $n >> log; done; echo a'";
+    let sample = crash(&format!("{check} --no-power-loss --points 5"), many);
+    let printed = folder.expect(&sample, 3, "more than 5 points, so only a sample");
+    assert!(printed.contains("incomplete after 6 states at 5 of 51"), "{printed}");
+    let too_many = "sh -c 'while [ $((n += 1)) -le 1000000 ]; do echo $n; done >> log; echo a'";
+    folder.expect(&crash(check, too_many), 2, "more than 50000 points");
     let large = "sh -c 'yes | head -c 120000000 > large'";
     folder.expect(&crash(check, large), 2, "the command stores more than 100 MB");
     fs::write(folder.path("work/large"), vec![1; 101_000_000]).unwrap();

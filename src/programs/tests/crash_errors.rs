@@ -99,7 +99,7 @@ fn a_command_may_abort_hang_or_flood_after_a_disk_error() {
         let command = format!("sh -c 'sh save right || {{ {reaction}; }}'");
         folder().expect(&crash("", &command), 0, text);
     }
-    let looping = crash("--cpu-limit 0.2s", "sh -c 'sh save right || while :; do :; done'");
+    let looping = crash("--cpu-limit 0.1s", "sh -c 'sh save right || while :; do :; done'");
     folder().expect(&looping, 0, "in 4 runs with a disk error the command computes for more than");
 }
 

@@ -159,7 +159,7 @@ fn a_failure_names_the_last_denials_and_no_earlier_one() {
 
 fn a_shared_page_counts_once() {
     // A shell's variable has 30 MB, which its subshells share unless they make their own.
-    let fill = "x=$(head -c 30000000 /dev/zero | tr -c x x)";
+    let fill = "x=$(printf %057d 0); for i in $(seq 19); do x=$x$x; done";
     let workers = |own: &str| {
         let start =
             format!("for i in 1 2 3 4 5 6 7 8; do ({own}; sleep 0.1; sleep 1000; :) & done");

@@ -38,12 +38,18 @@ fn after<'a>(text: &'a str, label: &str) -> &'a str {
     text.lines().find_map(|line| line.strip_prefix(label)).expect(text).trim()
 }
 
-/// The option for a seed that misses the bug of `test`.
-fn passing_seed(folder: &Folder, test: &dyn Fn(&str) -> String) -> String {
+/// Where the search for a seed that misses the bug of `program` begins. No lower seed misses it.
+const FIRST_MISS: u64 = 15;
+
+/// The option for a seed from `first` on that misses the bug of `test`.
+fn passing_seed(folder: &Folder, first: u64, test: &dyn Fn(&str) -> String) -> String {
     let passes = |seed: &String| {
         folder.command(&test(&format!("{seed} --no-shrink"))).output().unwrap().status.success()
     };
-    (0..100).map(|seed| format!("--seeds {seed}")).find(passes).expect("a seed misses the bug")
+    (first..first + 100)
+        .map(|seed| format!("--seeds {seed}"))
+        .find(passes)
+        .expect("a seed misses the bug")
 }
 
 /// Finds the bug of `test`, keeps it with the printed command, and returns its file.
@@ -54,13 +60,15 @@ fn keep(folder: &Folder, test: &dyn Fn(&str) -> String) -> String {
     after(&kept, "kept:").to_owned()
 }
 
-/// Keeps the bug of `broken`, which `fixed` lacks, and returns its file.
+/// Keeps the bug of `broken`, which `fixed` lacks, and returns its file. The search for a seed that
+/// misses the bug begins at `first`.
 fn keep_and_fix(
     folder: &Folder,
+    first: u64,
     broken: &dyn Fn(&str) -> String,
     fixed: &dyn Fn(&str) -> String,
 ) -> String {
-    let seed = passing_seed(folder, broken);
+    let seed = passing_seed(folder, first, broken);
     let (file, as_json) = (keep(folder, broken), format!("{seed} --json"));
     let back = folder.expect(&broken(&seed), 1, &format!("in the regression trace {file}, \""));
     let (_, replay) = after(&back, "replay:").split_once(" replay ").unwrap();
@@ -79,7 +87,9 @@ fn keep_and_fix(
 
 fn a_kept_bug_of_a_program_fails_its_test_until_it_is_fixed() {
     let folder = Folder::new();
-    let file = keep_and_fix(&folder, &|it| program(it, "forgetful"), &|it| program(it, "none"));
+    let file = keep_and_fix(&folder, FIRST_MISS, &|it| program(it, "forgetful"), &|it| {
+        program(it, "none")
+    });
     assert!(file.starts_with("reports/regressions/programs/g-set-"), "{file}");
     let replay = format!("replay {file} -- ./self node g-set none");
     assert!(!folder.expect(&replay, 1, "no longer occurs").contains("has not struck"));
@@ -88,7 +98,7 @@ fn a_kept_bug_of_a_program_fails_its_test_until_it_is_fixed() {
 fn a_kept_bug_of_a_cluster_fails_its_test_until_it_is_fixed() {
     let folder = Folder::new();
     folder.write("c.toml", &STORE.replace("{object}", "set"));
-    let file = keep_and_fix(&folder, &|it| cluster(&format!("--set syncs=no {it}")), &cluster);
+    let file = keep_and_fix(&folder, 0, &|it| cluster(&format!("--set syncs=no {it}")), &cluster);
     assert!(file.starts_with("reports/regressions/clusters/c-"), "{file}");
     folder.expect(&format!("replay {file} -- c.toml"), 1, "no longer occurs");
 }
@@ -164,7 +174,7 @@ fn a_kept_trace_follows_its_cluster_file() {
 
 fn a_kept_trace_decides_shards_and_a_test_that_keeps_going() {
     let folder = Folder::new();
-    let seed = passing_seed(&folder, &|it| program(it, "forgetful"));
+    let seed = passing_seed(&folder, FIRST_MISS, &|it| program(it, "forgetful"));
     folder.expect(&program("--seeds 0..2 --keep-going --keep", "forgetful"), 1, "kept:");
     for (bug, status, text) in [("forgetful", 1, "in the regression"), ("none", 0, "replayed: ")] {
         folder.expect(&program(&format!("{seed} --shard 0/2"), bug), 0, text);

@@ -124,7 +124,7 @@ fn a_fault_may_be_a_command() {
     stuck.expect("test c.toml --seeds 0", 3, "the `undo` of `maintenance` never exits with 0");
     let idle = with_fault("true", "false");
     idle.expect("test c.toml --seeds 0", 3, "`maintenance` does not exit with 0 in time");
-    with_fault(&send("hang"), "true").expect("test c.toml --max-steps 0", 1, "serves calls");
+    with_fault(&send("hang"), "true").expect("test c.toml --max-steps 0 -j 1", 1, "serves calls");
     let never = report(&with_fault("false", "true"), "--seeds 0..2", 3);
     assert!(never["reason"].as_str().unwrap().contains("none exits with 0"), "{never}");
 }
@@ -242,7 +242,11 @@ fn a_fault_may_be_a_clean_stop() {
     };
     let printed = with_handler("exit 0").expect("test c.toml --seeds 0 --full", 0, "s1 restarts");
     assert!(!printed.contains("has exited"), "{printed}");
-    with_handler("rm log; exit 0").expect("test c.toml --seeds 0..5", 1, "linearizable");
+    with_handler("rm log; exit 0").expect(
+        "test c.toml --seeds 0..5 --max-steps 0",
+        1,
+        "linearizable",
+    );
     with_handler("sleep 99").expect("test c.toml --seeds 0", 0, "s1 has not exited after a signal");
     with_handler("exit 7").expect("test c.toml --seeds 0 --max-steps 0", 1, "exits with status 7");
 }
