@@ -25,7 +25,7 @@ pub fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
     stress("echo >>../count; test $(wc -l <../count) = 1").expect(3, &["an earlier run has left"]);
     let changes = "its native runs may have changed 2 files of your machine (custom.rs, own)";
     project
-        .run("cargo seedbed stress -- sh -c 'rm custom.rs; mkdir own; exit 1'")
+        .run("cargo seedbed stress --seeds 0..3 -- sh -c 'rm custom.rs; mkdir own; exit 1'")
         .expect(1, &[changes]);
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::project::Project;
 
 pub fn a_race_is_found_replayed_debugged_and_kept() {
-    let project = Project::new();
+    let project = Project::with_default_profile();
     let parts = ["an update is lost", "stdout:\n      counting\n    stderr:", "fixture::increment"];
     let found = project.run("cargo seedbed test race_loses --seeds 0..1000").expect(1, &parts);
     let found = found.expect(1, &["FLAKY", "of 5 runs"]);

@@ -27,8 +27,15 @@ pub struct Ended {
 }
 
 impl Project {
-    /// The folder is outside `/tmp`, whose files are private in any case.
+    /// A project without incremental builds, which make its first build slower.
     pub fn new() -> Project {
+        let project = Project::with_default_profile();
+        project.write("Cargo.toml", &format!("profile.dev.incremental = false{MANIFEST}"));
+        project
+    }
+
+    /// The folder is outside `/tmp`, whose files are private in any case.
+    pub fn with_default_profile() -> Project {
         let project = Project(TempDir::with_prefix_in("a user's ", "/var/tmp").unwrap());
         ["crate", "temporary"]
             .iter()
