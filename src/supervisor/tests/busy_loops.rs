@@ -11,6 +11,12 @@ use seedbed_supervisor::{Failure, Launch, Output, Process, Rules, Site};
 
 use crate::common::guest;
 
+/// The limit on the CPU time of a step that never ends.
+const CPU_MAX: Duration = Duration::from_secs(1);
+
+/// The line with which a program asks for `CPU_MAX` in its further steps.
+const LOWER_LIMIT: &str = "lower the limit";
+
 /// The steps of the last attempt at a run, and the loops of each attempt.
 fn run(launch: &Launch, known: &[Site]) -> (Vec<Output>, Vec<Vec<Site>>) {
     run_with(launch, known, &[])
@@ -30,7 +36,13 @@ fn run_with(
             attempts.borrow_mut().push(loops);
             let mut process = tracer.spawn(&launch).unwrap();
             let first = process.step(0);
-            std::iter::successors(Some(first), |last| Some(process.step(last.wake?))).collect()
+            let next = |last: &Output| {
+                if last.stdout == [LOWER_LIMIT] {
+                    process.set_cpu_max(CPU_MAX);
+                }
+                Some(process.step(last.wake?))
+            };
+            std::iter::successors(Some(first), next).collect()
         });
         (outputs, attempts.take())
     });
@@ -61,7 +73,7 @@ fn a_loop_that_counts_until_another_thread_acts_ends_at_the_same_count() {
 #[ignore = "slow"]
 fn a_loop_that_is_wrongly_presumed_to_compute_costs_only_an_attempt() {
     let mut launch = guest(|| count_until_stopped(Duration::from_millis(100)));
-    launch.cpu_max = Duration::from_secs(2);
+    launch.cpu_max = CPU_MAX;
     let (expected, attempts) = run(&launch, &[]);
     let (outputs, attempts) = run_with(&launch, &[], &attempts[1]);
     assert_eq!(Vec::from_iter(attempts.iter().map(Vec::len)), [0, 0, 1]);
@@ -71,7 +83,7 @@ fn a_loop_that_is_wrongly_presumed_to_compute_costs_only_an_attempt() {
 #[test]
 fn a_loop_that_no_thread_ends_runs_as_if_it_had_not_been_suspected() {
     let mut launch = guest(|| count_until_stopped(Duration::MAX));
-    launch.cpu_max = Duration::from_secs(2);
+    launch.cpu_max = CPU_MAX;
     let (outputs, attempts) = run(&launch, &[]);
     assert_eq!(Vec::from_iter(attempts.iter().map(Vec::len)), [0, 1, 0]);
     assert!(matches!(&outputs[..], [only] if only.failure.as_ref().unwrap().is_resource_limit()));
@@ -107,7 +119,7 @@ fn time_slices_that_outlast_the_program_are_kept_only_if_it_reaches_a_limit_with
         thread::spawn(|| count_until_stopped(Duration::MAX));
         thread::sleep(Duration::from_millis(100));
     });
-    launch.cpu_max = Duration::from_secs(2);
+    launch.cpu_max = CPU_MAX;
     let (outputs, attempts) = run(&launch, &[]);
     assert_eq!(Vec::from_iter(attempts.iter().map(Vec::len)), [0, 1, 0, 1]);
     assert_eq!(outputs.last().unwrap().failure, Some(Failure::Exited(0)));
@@ -149,6 +161,7 @@ fn time_slices_hide_no_limit_that_is_reached_after_their_loop() {
     let mut launch = guest(|| {
         static COUNT: AtomicU64 = AtomicU64::new(0);
         use_one_loop_twice(300_000_000, || _ = black_box(COUNT.fetch_add(1, SeqCst)));
+        println!("{LOWER_LIMIT}");
         thread::sleep(Duration::from_secs(1));
         count_until_stopped(Duration::MAX);
     });
