@@ -66,7 +66,8 @@ fn test<O: Object + Copy>(
             }
             store.apply(serde_json::from_str(request).unwrap()).to_string()
         };
-        let servers = short().rate(30.0).history(object);
+        // The bug is no race, and the search for preemption points is slow.
+        let servers = short().rate(30.0).preemptions(!forgets).history(object);
         servers.servers(["s1"], PORT, async |node| serve(node, handle).await).clients(
             2,
             async move |mut client| {
