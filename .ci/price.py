@@ -44,7 +44,16 @@ def listed(program: str, arguments: list[str]) -> list[str]:
 
 
 def result_of(status: int, output: str) -> Result:
-    """A process that ends with 0 has not passed unless it has run its test."""
+    """A process that ends with 0 has not passed unless it has run its test.
+
+    >>> ending = "test result: ok. {} passed; 0 failed; {} ignored"
+    >>> result_of(0, ending.format(1, 0)).name, result_of(0, ending.format(0, 1)).name
+    ('PASSED', 'IGNORED')
+    >>> result_of(0, ending.format(0, 0)).name, result_of(0, "").name
+    ('FAILED', 'FAILED')
+    >>> result_of(-11, ending.format(1, 0)).name
+    'FAILED'
+    """
     counts = re.findall(r"^test result: ok\. (\d+) passed; 0 failed; (\d+) ignored", output, re.M)
     if status != 0:
         return Result.FAILED
