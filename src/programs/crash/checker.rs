@@ -56,12 +56,13 @@ impl<'a> Checker<'a> {
         let outside = OutsideFiles::new(root).watching(self.checks.uncovered);
         let method = self.shortcuts.method(root, promises);
         let ending = self.run(&method, (root, promises), &outside);
+        // Once the folder is removed, a watched file can get the inode of one that was read in it.
+        let uncovered_reads = outside.watched_reads();
         scratch::remove(root);
         let ending = ending?;
         if ending.failure.as_ref().is_some_and(|failure| failure.is_supervisor_limit()) {
             return Err(format!("the check {}", ending.explanation()));
         }
-        let uncovered_reads = outside.watched_reads();
         // The shortcuts take the host's files to be constant.
         if uncovered_reads.is_empty() && outside.written().is_empty() {
             self.shortcuts.note_result(&method, ending.is_success());
