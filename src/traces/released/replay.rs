@@ -147,8 +147,8 @@ pub fn lenient_replay(instance: &Arc<Instance>, wishes: &[Action], clients: u32)
 
 /// Replays a trace of which only the words are known, since no world can take all its steps any
 /// more: see [`adapted`](crate::adapted). Words do not say of which protocol they are, and
-/// any number of steps may be dropped. `AnyScenario::replay` refuses a trace of another protocol, or
-/// one of which too little is left.
+/// any number of steps may be dropped. `AnyScenario::replay` refuses a trace of another protocol,
+/// or one of which too little is left.
 #[inline]
 pub fn lenient_replay_words(instance: &Arc<Instance>, trace: &[String]) -> LenientReplay {
     let instance = &Instance::entered(instance);
