@@ -250,7 +250,8 @@ fn the_readme_describes_the_first_test_correctly() {
                      self.0 = false;
 +                    ctx.save(true);
 ";
-    let [of_service, documented] = fenced(&readme, "text")[..] else { panic!("it has two") };
+    // The quickstart's own test compares the first output.
+    let [_, of_service, documented] = fenced(&readme, "text")[..] else { panic!("it has three") };
     assert_documented(of_service, include_str!("../docs/first-service.md"));
     let code = program.lines().map(str::trim);
     let lines = code.filter(|line| !line.is_empty() && !line.starts_with("//")).count();
