@@ -153,7 +153,8 @@ fn a_busy_sender_notices_that_the_receiver_is_gone() {
         let last = (0..u64::MAX).find(is_last);
         assert!(other.join().unwrap().ok() < last);
     });
-    cluster.simulate(0..20).assert_holds();
+    // In some builds, a seed first runs the loop up to the limit.
+    cluster.cpu_limit(Duration::from_millis(500)).simulate(0..20).assert_holds();
 }
 
 #[test]
