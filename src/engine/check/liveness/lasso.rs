@@ -10,7 +10,6 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 
 use seedbed_support::small::SmallSet;
-use seedbed_support::sorting::CompactSort;
 
 use crate::check::Stop;
 use crate::check::space::Livelock;
@@ -283,7 +282,7 @@ impl<'a> LivenessChecker<'a> {
         let words =
             |obligation: &Obligation| self.graph.fairness.action(*obligation).words(machine);
         let mut pending: Vec<_> = self.obligations(begin).into_iter().collect();
-        pending.compact_sort_by_key(words);
+        pending.sort_by_cached_key(words);
         while let Some(obligation) = pending.first().copied() {
             let done = |from, edge: &Edge| self.discharges(edge, obligation) && stays(from, edge);
             let near = near(&|state| {
