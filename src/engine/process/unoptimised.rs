@@ -11,7 +11,7 @@ const SLOW: Duration = Duration::from_secs(5);
 
 const NOTE: &str = "\
     seedbed: this search is slow because the build is not optimised. Run cargo with\n\
-    `--profile search` if Cargo.toml has that profile, or else with `--release`.";
+    `--profile search` if the workspace's Cargo.toml has it, or else with `--release`.";
 
 /// Whether this process may still print the note.
 static IS_DUE: AtomicBool = AtomicBool::new(true);

@@ -10,7 +10,6 @@ use elf::ElfStream;
 use elf::abi::{PT_LOAD, STT_FUNC};
 use elf::endian::LittleEndian;
 use elf::segment::ProgramHeader;
-use seedbed_support::sorting::SortByInteger;
 
 use super::file_cache::FileCache;
 
@@ -59,7 +58,7 @@ impl Symbols {
                 symbols.functions.push(Function { addresses, mangled_name, name });
             }
         }
-        symbols.functions.sort_by_integer(|function| function.addresses.start);
+        symbols.functions.sort_by_key(|function| function.addresses.start);
         Some(symbols)
     }
 

@@ -16,7 +16,6 @@ use nix::fcntl::OFlag;
 use nix::unistd::{Whence, lseek};
 use nix::{Result, libc};
 use seedbed_support::small::by_insertion;
-use seedbed_support::sorting::CompactSort;
 
 use super::is_generated;
 use crate::disk::path_of;
@@ -133,7 +132,7 @@ impl Kernel {
         let entries = entries.map(|(name, it)| (offset_after(&name, is_generated), name, it));
         let mut entries = Vec::from_iter(entries);
         entries.retain(|(offset, ..)| *offset > start);
-        entries.compact_sort_by_key(|(offset, ..)| *offset);
+        entries.sort_by_key(|(offset, ..)| *offset);
         let (mut bytes, mut reached) = (Vec::new(), start);
         // Entries with the same hash can only be returned together.
         let mut groups = entries.chunk_by(|one, next| one.0 == next.0).peekable();
