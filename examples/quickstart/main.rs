@@ -5,8 +5,8 @@
 //! It builds only these protocols, and no command line. Its exit status is that of `seedbed check`.
 
 use std::error::Error;
-use std::io::Write;
-use std::path::Path;
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use models_locks::lease_lock;
@@ -88,7 +88,7 @@ const SEED: u64 = 7;
 
 /// The times are those of `docs/performance.md`, rounded.
 const NEXT_STEPS: &str = "\
-Next steps, with their times on two cores:
+Next steps in the root of the clone, with their times on two cores:
   cargo run                             # 6 minutes: the verdicts of all included protocols
   cargo test                            # 7 more: the quick tests
   cargo install --locked --path models  # up to 11 minutes: installs the command `seedbed`
@@ -195,10 +195,24 @@ fn write_page(page: &Path, html: &str) -> Result<(), String> {
     written.map_err(|error| format!("{} can't be written: {error}", page.display()))
 }
 
+/// Where the page is written: a short path in the root of the clone, and an absolute one elsewhere.
+fn page() -> PathBuf {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
+    let root = root.expect("this package is in `examples`");
+    let is_in_root = std::env::current_dir().is_ok_and(|current| current == root);
+    if is_in_root { PathBuf::from(PAGE) } else { root.join(PAGE) }
+}
+
+fn is_broken_pipe(error: &(dyn Error + 'static)) -> bool {
+    error.downcast_ref::<std::io::Error>().is_some_and(|it| it.kind() == ErrorKind::BrokenPipe)
+}
+
 fn main() -> ExitCode {
     seedbed::process::unoptimised::suppress_note();
-    match run(&mut std::io::stdout(), Path::new(PAGE)) {
+    match run(&mut std::io::stdout(), &page()) {
         Ok(agreement) => ExitCode::from(agreement.status()),
+        // The reader has seen enough, as `head` does.
+        Err(error) if is_broken_pipe(&*error) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("quickstart: {error}");
             ExitCode::from(2)
