@@ -92,6 +92,9 @@ def main(program: str, arguments: list[str]) -> int:
     options = [argument for argument in arguments if argument in IGNORED_OPTIONS]
     ignored = set() if options else set(listed(program, [*arguments, "--ignored"]))
     tests = [test for test in listed(program, arguments) if test not in ignored]
+    if not tests:
+        # A program with a harness of its own may list nothing, and still test something.
+        os.execv(program, [program, *arguments])
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         runs = list(pool.map(lambda test: run(program, options, test), tests))
 
