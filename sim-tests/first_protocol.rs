@@ -2,6 +2,8 @@
 //! traces, forgets a declaration, makes its world too large, and runs it on madsim.
 
 mod cache;
+mod copies;
+mod evidence;
 mod lock;
 mod torn;
 
@@ -22,7 +24,7 @@ fn kept() -> [(Bug, Trace); 2] {
     })
 }
 
-/// `reproduce` does not model-check the neighbourhood of a trace, so the saved steps show the bug.
+/// `reproduce` searches no other runs, so the saved steps show the bug.
 #[test]
 fn a_trace_follows_its_bug_to_other_times() {
     let edits = [
@@ -42,12 +44,13 @@ fn a_trace_follows_its_bug_to_other_times() {
     }
 }
 
+/// The fix changes each replay, and these worlds are too large for an exhaustive search.
 #[test]
-fn the_correct_protocol_passes_its_traces_without_a_warning() {
+fn the_correct_protocol_passes_its_traces_with_a_warning() {
     for (bug, trace) in kept() {
         for times in [TIMES, Times { lease: 7, ..TIMES }] {
             let effect = TestEffect::of(&scenario(times).into(), &trace);
-            assert_eq!(effect, TestEffect::Passes, "{bug:?} with {times:?}");
+            assert_eq!(effect, TestEffect::Warns, "{bug:?} with {times:?}");
         }
     }
 }
@@ -62,23 +65,13 @@ fn a_trace_follows_the_operation_of_a_call() {
 }
 
 #[test]
-fn a_test_searches_the_neighbourhood_of_a_trace() {
+fn a_test_searches_beyond_the_end_of_a_trace() {
     let [(bug, mut trace), _] = kept();
     let broken = AnyScenario::from(scenario(TIMES).with_bug(bug));
     // No other times make up for the last call.
     trace.trace.pop();
     assert_eq!(broken.reproduce(&trace).expect("it is a run"), None);
     assert_eq!(TestEffect::of(&broken, &trace), TestEffect::Fails("linearizable".to_owned()));
-}
-
-#[test]
-fn a_timer_a_fault_or_a_call_that_no_longer_happens_gets_a_warning() {
-    for step in ["n1's timer Renew fires", "n1 crashes", "p0#2 calls Get at n1, choosing 0"] {
-        let [(_, mut trace), _] = kept();
-        trace.trace.truncate(4);
-        trace.trace.push(step.to_owned());
-        assert_eq!(TestEffect::of(&scenario(TIMES).into(), &trace), TestEffect::Warns, "{step}");
-    }
 }
 
 #[test]

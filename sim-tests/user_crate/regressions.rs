@@ -159,7 +159,7 @@ fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
     a_trace_of_a_disabled_test_is_named(&user);
     a_trace_is_not_taken_by_another_scenario(&user);
     a_trace_that_may_miss_its_bug_is_named(&user);
-    a_command_ends_the_warning_of_an_omitted_step(&user);
+    a_command_accepts_one_replay(&user);
     a_trace_that_another_program_replays_is_assigned_there(&user);
     a_trace_is_found_in_subfolders_and_in_the_root(&user);
     a_file_that_is_not_read_is_named(&user);
@@ -300,7 +300,7 @@ fn a_trace_that_may_miss_its_bug_is_named(user: &User) {
     removed.passes_with("its scenario no longer has the property \"one token\"");
     user.tests("PROPERTY=other", "alone").fails_with("violates \"other\": regression trace ");
     let moved = user.tests("ELSEWHERE=1", "alone");
-    moved.passes_with("may no longer detect its bug: the workload");
+    moved.passes_with("`p0#0 calls () at n0` no longer happens in any run");
     user.types(&format!("ELSEWHERE=1 {}", moved.command("run: "))).passes_with("is now a");
     user.tests("ELSEWHERE=1", "alone").passes_with("1 passed").lacks("seedbed: ");
     user.keeps_only("alone");
@@ -311,19 +311,33 @@ fn a_trace_that_may_miss_its_bug_is_named(user: &User) {
     user.tests(changed, "alone").passes_with("1 passed").lacks("seedbed: ");
 }
 
-fn a_command_ends_the_warning_of_an_omitted_step(user: &User) {
+fn a_command_accepts_one_replay(user: &User) {
     let path = user.keeps_only("alone");
     let append = |step: &str| {
         edit(&path, |trace| trace["trace"].as_array_mut().expect("a list").push(step.into()));
     };
+    // All runs with the trace's calls and faults are searched, so no timer is missed.
     append("n0's timer Retry fires");
-    let warned = user.tests("FIXED=1", "alone");
-    warned.passes_with("its bug: step 5, `n0's timer Retry fires`, no longer happens");
-    user.types(&format!("FIXED=1 {}", warned.command("run: "))).passes_with("is now a");
-    user.tests("FIXED=1", "alone").passes_with("1 passed").lacks("seedbed: ");
-    user.tests("CALM=1", "alone").fails_with(RETURNS);
+    user.tests("FIXED=1 SEEDBED_STRICT=1", "alone").passes_with("1 passed").lacks("seedbed: ");
     append("n1 pauses");
-    user.tests("FIXED=1", "alone").passes_with("step 6, `n1 pauses`, no longer happens");
+    let warned = user.tests("FIXED=1", "alone");
+    warned.passes_with("may no longer detect its bug: it was adapted");
+    warned.passes_with("`n1 pauses` no longer happens in any run");
+    let failed = user.tests("FIXED=1 SEEDBED_STRICT=1", "alone");
+    failed.fails_with("may no longer detect its bug").fails_with("because SEEDBED_STRICT is set");
+    assert_eq!(failed.command("run: "), warned.command("run: "));
+    let accepted = user.types(&format!("FIXED=1 SEEDBED_STRICT=1 {}", warned.command("run: ")));
+    accepted.passes_with("its replay is accepted");
+    user.tests("FIXED=1 SEEDBED_STRICT=1", "alone").passes_with("1 passed").lacks("seedbed: ");
+    user.tests("CALM=1", "alone").fails_with(RETURNS);
+    user.tests("FIXED=1 ELSEWHERE=1", "alone").passes_with("its replay is not the accepted one");
+    // Release 0.3.0 has stored the steps that a replay may omit.
+    edit(&path, |trace| trace["test"]["omitted"] = serde_json::json!([5, 6]));
+    user.tests("CALM=1", "alone").fails_with(RETURNS);
+
+    edit(&user.keeps_only("listed"), |trace| trace["violation"]["property"] = "former".into());
+    let listed = user.tests("FIXED=1 SEEDBED_STRICT=1", "listed");
+    listed.fails_with("no longer has the property").lacks("holds");
 }
 
 fn a_trace_that_another_program_replays_is_assigned_there(user: &User) {

@@ -34,6 +34,19 @@ pub fn keep() -> Keep {
     }
 }
 
+/// Whether `SEEDBED_STRICT=1` makes a regression trace fail that may no longer detect its bug.
+///
+/// # Panics
+/// If the value is neither yes nor no.
+pub fn is_strict() -> bool {
+    let parse = |text: &str| match text.trim().to_lowercase().as_str() {
+        "0" | "false" | "no" => Ok(false),
+        "1" | "true" | "yes" => Ok(true),
+        _ => Err("the value must be 1 or 0".to_owned()),
+    };
+    variable("SEEDBED_STRICT", parse).unwrap_or(false)
+}
+
 /// The file of `SEEDBED_REPLAY=FILE`.
 pub fn replay() -> Option<PathBuf> {
     std::env::var_os("SEEDBED_REPLAY").filter(|path| !path.is_empty()).map(PathBuf::from)

@@ -1,13 +1,8 @@
 //! A saved trace in a scenario that has changed since: messages, timers and operations have other
 //! names or fields, or no longer occur, and timers have other lengths.
 //!
-//! A trace is adapted in up to four stages. The later ones cost more, and are needed only while
-//! the run lacks the saved violation.
-//!
-//! 1. `Adapted::read` takes the counterpart of each step that has one, and leaves out the others.
-//! 2. `Adapted::retimed` searches for other times of the steps.
-//! 3. `Adapted::with_shifted_crash` tries other crash points in the torn steps.
-//! 4. `Adapted::searched` model-checks the runs that branch off from the result.
+//! `Adapted::read` takes the counterpart of each step that has one, and leaves out the others. If
+//! that run lacks the saved violation, `Adapted::retimed` searches for other times of its steps.
 
 use std::cell::OnceCell;
 use std::cmp::Ordering;
@@ -21,15 +16,8 @@ use crate::world::{
 use super::alignment::{self, Alignment};
 use super::counterpart::Counterparts;
 use super::metered::metered;
-use super::neighbourhood::{self, Branch};
 use super::resemblance::{Kept, shared_names_to_half};
 use super::{BadTrace, ReplayedRun, Trace, followed, replay_recorded, retiming, saved};
-
-/// The numbers of effects by which the crash of a torn step is moved, in this order.
-const CRASH_SHIFTS: [i16; 8] = [1, -1, 2, -2, 3, -3, 4, -4];
-
-/// The most runs that are tried with a moved crash.
-const SHIFTED_RUNS_MAX: usize = 32;
 
 /// The first step at which a saved trace differs from the run that follows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,12 +51,6 @@ impl fmt::Display for Change {
     }
 }
 
-/// A call of a saved trace that now goes to another node, or has another operation.
-pub struct ChangedCall {
-    pub was: String,
-    pub is: String,
-}
-
 /// A saved trace as the actions that a world can take now.
 pub struct Adapted {
     /// The world.
@@ -81,12 +63,8 @@ pub struct Adapted {
     pub change: Option<Change>,
     /// How much of the saved trace is left, if something had to change.
     pub kept: Kept,
-    /// The first call that a change of the workload has replaced.
-    pub changed_call: Option<ChangedCall>,
-    /// The indices of the saved calls, timers and faults that do not happen.
-    pub omitted: Vec<usize>,
-    /// The index of the first saved tick before which a timer expires that the trace lacks.
-    pub blocked_tick: Option<usize>,
+    /// The number of saved calls, timers and faults that do not happen.
+    omitted: usize,
     counterparts: Counterparts,
     /// The violation of the run, once it has been replayed.
     violation: OnceCell<Option<Finding>>,
@@ -110,8 +88,7 @@ impl Adapted {
         };
         let [direct, around] = [false, true].map(|detours| {
             let (run, counterparts) = alignment::greedy(&instance, &file.trace, detours);
-            let blocked_tick = alignment::first_blocked_tick(&instance, &file.trace, &run);
-            Adapted { blocked_tick, ..Adapted::aligned(&instance, file, &run, counterparts) }
+            Adapted::aligned(&instance, file, &run, counterparts)
         });
         let are_same = (&direct.actions, direct.cycle) == (&around.actions, around.cycle);
         let rank =
@@ -126,9 +103,7 @@ impl Adapted {
             cycle: file.cycle,
             change: None,
             kept: Kept::default(),
-            changed_call: None,
-            omitted: Vec::new(),
-            blocked_tick: None,
+            omitted: 0,
             counterparts: Counterparts::of(&file.trace),
             violation: OnceCell::new(),
         }
@@ -157,15 +132,7 @@ impl Adapted {
             adapted.kept.count(was, is.is_some());
             let is_omitted =
                 action.is_none_or(|it| saved::injects_fault(was) && it.faults.is_empty());
-            adapted.omitted.extend((is_omitted && saved::is_stimulus(was)).then_some(step));
-            let is_other = |is: &String| {
-                adapted.counterparts.is_other_call(was, is, || {
-                    alignment::lacks_next_message(&file.trace, run, step)
-                })
-            };
-            if let Some(is) = is.clone().filter(is_other) {
-                adapted.changed_call.get_or_insert(ChangedCall { was: was.clone(), is });
-            }
+            adapted.omitted += usize::from(is_omitted && saved::is_stimulus(was));
             let has_text = is.as_ref() == Some(was)
                 || action.is_some_and(|action| is_former_text(action, was, instance));
             if !has_text || place != Some(previous + 1) {
@@ -182,18 +149,12 @@ impl Adapted {
         Adapted { change: Some(Change { step, was, is, left_out, is_all }), ..adapted }
     }
 
-    /// The saved violation, if this run has none and that may be due to the run's times, its
-    /// omitted steps or its calls.
+    /// The saved violation, if this run has none and that may be due to the run's times or its
+    /// omitted steps.
     fn missed_violation<'a>(&self, file: &'a Trace) -> Option<&'a str> {
-        let may_differ =
-            self.instance.timed() || !self.omitted.is_empty() || self.changed_call.is_some();
-        may_differ.then(|| self.lacking_violation(file)).flatten()
-    }
-
-    /// The saved violation, if this run has none.
-    fn lacking_violation<'a>(&self, file: &'a Trace) -> Option<&'a str> {
         let recorded = file.violation.as_ref().filter(|_| !file.lacks_clocks())?;
-        let is_missed = matches!(self.violation(file), Ok(None));
+        let may_differ = self.instance.timed() || self.omitted > 0;
+        let is_missed = may_differ && matches!(self.violation(file), Ok(None));
         is_missed.then(|| self.instance.current_property(&recorded.property))
     }
 
@@ -210,7 +171,7 @@ impl Adapted {
     pub fn retimed(self, file: &Trace) -> Adapted {
         let Some(property) = self.missed_violation(file) else { return self };
         let runs = retiming::search(&self.instance, &file.trace, &self.counterparts, property);
-        let loss = |it: &Adapted| (it.kept.is_little(), it.omitted.len());
+        let loss = |it: &Adapted| (it.kept.is_little(), it.omitted);
         let mut best = self;
         for run in runs {
             let other = Adapted::aligned(&best.instance, file, &run, best.counterparts.clone());
@@ -219,50 +180,11 @@ impl Adapted {
             }
             match other.violation(file) {
                 Ok(Some(found)) if found.property == property => return other,
-                Ok(None) if loss(&other) < loss(&best) => {
-                    best = Adapted { blocked_tick: best.blocked_tick, ..other };
-                }
+                Ok(None) if loss(&other) < loss(&best) => best = other,
                 _ => {}
             }
         }
         best
-    }
-
-    /// The run with another crash point in one torn step, if it then has the saved violation. A
-    /// trace counts the effects before the crash, so it has another point once an edit adds one.
-    pub fn with_shifted_crash(self, file: &Trace) -> Adapted {
-        let Some(property) = self.lacking_violation(file) else { return self };
-        let shifted = CRASH_SHIFTS.into_iter().flat_map(|shift| {
-            file.trace.iter().enumerate().filter_map(move |(step, words)| {
-                Some((step, saved::with_shifted_crash(words, shift)?))
-            })
-        });
-        for (step, words) in shifted.take(SHIFTED_RUNS_MAX) {
-            let mut trace = file.trace.clone();
-            trace[step] = words;
-            let (run, counterparts) = alignment::greedy(&self.instance, &trace, false);
-            let other = Adapted::aligned(&self.instance, file, &run, counterparts);
-            if matches!(other.violation(file), Ok(Some(found)) if found.property == property) {
-                let Adapted { actions, cycle, violation, .. } = other;
-                return Adapted { actions, cycle, violation, ..self };
-            }
-        }
-        self
-    }
-
-    /// A run near this one that has the saved violation, or else this run.
-    pub fn searched(self, file: &Trace) -> Adapted {
-        let Some(property) = self.missed_violation(file) else { return self };
-        let lacks_fault = self.omitted.iter().any(|step| saved::may_be_fault(&file.trace[*step]));
-        let narrow = neighbourhood::with_faults_of(&self.instance, &self.actions);
-        let world = if lacks_fault { &*self.instance } else { &narrow };
-        let found = neighbourhood::search(world, &self.actions, property);
-        let Some(Branch { actions, cycle }) = found else { return self };
-        let run = replay_recorded(&self.instance, &actions, file.violation.as_ref(), cycle);
-        match run.map(|run| run.violation) {
-            Ok(found @ Some(_)) => Adapted { actions, cycle, violation: found.into(), ..self },
-            _ => self,
-        }
     }
 
     /// Whether the trace that was saved in `file` can be one of this world's protocol, if its name
@@ -303,10 +225,14 @@ impl Adapted {
 pub fn has_violated_property(instance: &Instance, file: &Trace) -> bool {
     let Some(Finding { property, .. }) = &file.violation else { return true };
     let common = [NO_DEADLOCK, WELL_FORMED, CALLS_RETURN, FINAL_CALLS];
-    // A history that a model can't judge violates a property whose name extends the model's.
-    let is_meant = |name: &&str| property == name || *property == format!("{name} can be judged");
     common.contains(&instance.current_property(property))
-        || instance.property_names().iter().any(is_meant)
+        || instance.property_names().iter().any(|name| is_violation_of(property, name))
+}
+
+/// Whether a violation with this name is one of a `property`. A history that a model can't judge
+/// has a violation whose name extends the model's.
+pub(super) fn is_violation_of(violated: &str, property: &str) -> bool {
+    violated == property || violated == format!("{property} can be judged")
 }
 
 /// Whether an earlier release has stored a step as this text.

@@ -11,6 +11,7 @@ use crate::world::{Draws, Instance, Transition, TransitionKind, World};
 
 use super::saved::{self, Frame, Name, Outline};
 use super::substitute::{self, client, similarity};
+use super::tokens::Tokens;
 
 /// Limits how many of a workload's lists of choices are tried for a saved call.
 const DRAWS_MAX: usize = 256;
@@ -38,15 +39,6 @@ impl Counterparts {
         self.successors.extend(old.zip(new));
     }
 
-    /// Whether two steps are different calls. An operation with a new name was only renamed,
-    /// unless it `acts_otherwise`.
-    pub fn is_other_call(&self, was: &str, is: &str, acts_otherwise: impl Fn() -> bool) -> bool {
-        let [Some(old_node), Some(new_node)] = [was, is].map(saved::callee) else { return false };
-        let [old, new] = [was, is].map(|step| Outline::parse(step)?.name);
-        old_node != new_node
-            || old != new && (new.is_some_and(|it| self.names.contains(&it)) || acts_otherwise())
-    }
-
     /// The enabled action that a saved step has become.
     pub fn find(&self, world: &World, was: &str) -> Option<Transition> {
         if let Some(ticks) = saved::ticks(was) {
@@ -69,9 +61,12 @@ impl Counterparts {
                 world.enabled_where(Draws::Near(&saved::choices(was)), has_frame)
             }
         };
+        let tokens = Tokens::of(was);
         let alike = enabled.into_iter().filter_map(|action| {
             let new = Outline::of(&action, instance)?;
-            let rank = (old.name == new.name, similarity(&instance.stored_step(&action), was));
+            let words = instance.stored_step(&action);
+            let shared = tokens.similarity(&Tokens::of(&words));
+            let rank = (old.name == new.name, shared, similarity(&words, was));
             self.is_successor(world, &old, &new).then_some((rank, action))
         });
         // The first of several that are equally similar.

@@ -69,10 +69,19 @@ pub struct Owner {
     /// The names of the other scenarios of this protocol in the list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub siblings: Vec<String>,
-    /// The indices of the steps that the fix of the trace's bug has made impossible, as the user
-    /// has confirmed. A replay leaves them out without a warning.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub omitted: Vec<usize>,
+    /// The replay that the user has accepted as one without the trace's bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted: Option<Snapshot>,
+}
+
+/// The replay of a regression trace that has no violation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Snapshot {
+    /// Whether the replay decides the property that the trace violates.
+    #[serde(rename = "judged")]
+    pub is_judged: bool,
+    /// The steps as text, beginning with the start.
+    pub trace: Vec<String>,
 }
 
 /// A `#[test]` function.

@@ -29,9 +29,10 @@ pub mod liveness;
 pub(crate) mod metered;
 #[doc(hidden)]
 pub mod needless;
-mod neighbourhood;
 #[doc(hidden)]
 pub mod point_of_no_return;
+#[doc(hidden)]
+pub mod regression;
 pub(crate) mod released;
 pub(crate) mod rename;
 pub(crate) mod reseed;
@@ -43,6 +44,7 @@ pub mod saved;
 pub mod shrink;
 #[doc(hidden)]
 pub mod substitute;
+mod tokens;
 
 use std::sync::Arc;
 

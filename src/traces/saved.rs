@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{CallId, Layers, NodeId, ProcessId};
 use crate::world::{
-    CrashPoint, Draws, Instance, Offer, Sort, Transition, TransitionKind, Wording, Words, World,
+    Budget, CrashPoint, Draws, Instance, Offer, Sort, Transition, TransitionKind, Wording, Words,
+    World,
 };
 
 /// An enabled action, and the world after it.
@@ -209,13 +210,36 @@ pub(super) fn crashed(words: &str) -> Option<NodeId> {
     words.strip_prefix('n')?.split_once(" crashes")?.0.parse().ok().map(NodeId)
 }
 
-/// A torn step whose crash comes `shift` effects later. `None` if the step is not torn, or if the
-/// crash would come before the step.
-pub(super) fn with_shifted_crash(words: &str, shift: i16) -> Option<String> {
-    let (event, crash) = words.rsplit_once(", and crashes after ")?;
-    let (kept, rest) = crash.split_once(' ')?;
-    let kept = kept.parse::<u16>().ok()?.checked_add_signed(shift)?;
-    Some(format!("{event}, and crashes after {kept} {rest}"))
+/// The choices, the named faults and the crash point of a step, with the start as its event.
+pub(super) fn details(words: &str, layers: &Layers) -> Transition {
+    with_details(TransitionKind::Start, &words[event(words).len()..], layers)
+}
+
+/// The node that crashes between two steps, pauses, or whose clock jumps.
+pub(super) fn failing_node(words: &str) -> Option<NodeId> {
+    let (node, rest) = words.strip_prefix('n')?.split_once([' ', '\''])?;
+    let fails = ["crashes", "pauses", "s clock jumps"].iter().any(|it| rest.starts_with(it));
+    node.parse().ok().map(NodeId).filter(|_| fails)
+}
+
+/// The budgets from which a step takes one each. Those for lost saves, late joins and rare timers
+/// are left out.
+pub(super) fn costs(words: &str) -> Vec<Budget> {
+    let event = event(words);
+    let mut costs = Vec::from_iter(match Outline::parse(words).map(|it| it.frame) {
+        Some(Frame::Lose(..)) => Some(Budget::Losses),
+        Some(Frame::Duplicate(..)) => Some(Budget::Duplicates),
+        Some(_) => None,
+        None if event.starts_with("partition: ") => Some(Budget::Partitions),
+        None if event.ends_with(" is cancelled") => Some(Budget::Cancels),
+        None if event.ends_with(" pauses") => Some(Budget::Pauses),
+        None if crashed(event).is_some() => Some(Budget::Crashes),
+        None => failing_node(event).map(|_| Budget::Jumps),
+    });
+    if words.contains(", and crashes after ") {
+        costs.extend([Budget::Crashes, Budget::Torn]);
+    }
+    costs
 }
 
 /// Whether a named fault happens within a step.
@@ -363,5 +387,25 @@ mod tests {
         assert_eq!(parse("duplicated: 7 from n0 to n1").frame, Frame::Duplicate(n0, n1));
         assert_eq!(Outline::parse("n1 crashes"), None);
         assert_eq!(choices("start, choosing 1 0"), [1, 0]);
+    }
+
+    #[test]
+    fn a_step_names_its_faults() {
+        use Budget::*;
+        let steps: [(&str, &[Budget]); 10] = [
+            ("lost: 7 from n1 to n0", &[Losses]),
+            ("duplicated: 7 from n0 to n1", &[Duplicates]),
+            ("partition: n0 | n1 n2", &[Partitions]),
+            ("n1 crashes and loses its unsynced saves except the first 1", &[Crashes]),
+            ("n1 restarts, and crashes after 1 of its effects", &[Crashes, Torn]),
+            ("n1 pauses", &[Pauses]),
+            ("n1's clock jumps by +2", &[Jumps]),
+            ("p0#1 is cancelled, choosing 1", &[Cancels]),
+            ("n1 gets Said(\"n1 crashes\") from n0", &[]),
+            ("the partition heals", &[]),
+        ];
+        for (words, budgets) in steps {
+            assert_eq!(costs(words), budgets, "{words}");
+        }
     }
 }

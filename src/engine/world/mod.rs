@@ -48,14 +48,14 @@ mod system;
 mod text;
 mod validation;
 
+pub(crate) use base::DigestSet;
 pub use base::{CALLS_RETURN, Cause, Expect, Finding, Partition, PartitionKind, Renaming};
 #[doc(hidden)]
 pub use base::{
     Digest, DigestMap, Disk, Interval, Kind, Limit, Liveness, Monitors, Msg, NO_DEADLOCK, NO_ORDER,
-    Numbered, Op, Property, Ret, Sort, State, Timer, WELL_FORMED, digest_of, keep_copies, panics,
-    repeated, timelock, with_answers,
+    Numbered, Op, Property, Random, Ret, Sort, State, Timer, WELL_FORMED, digest_of, keep_copies,
+    panics, repeated, timelock, with_answers,
 };
-pub(crate) use base::{DigestSet, Random};
 pub(crate) use liveness::Outlook;
 pub use liveness::{GrowingNumber, Growth};
 #[doc(hidden)]
@@ -84,7 +84,7 @@ pub use step::CrashPoint;
 #[doc(hidden)]
 pub use step::{
     EffectSink, Event, Input, Lane, PacketKind, Refused, StepContext, StepEffect, Tearing,
-    Transition, TransitionKind,
+    Transition, TransitionKind, next_choices,
 };
 pub(crate) use system::FinalResult;
 #[doc(hidden)]

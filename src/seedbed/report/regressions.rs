@@ -13,11 +13,13 @@ pub use files::{FOLDER, file_name, files};
 pub(crate) use files::{free_path, stem_with_digest};
 #[doc(hidden)]
 pub use replay::TestEffect;
-pub(crate) use replay::{Gap, Outcome, replay};
+pub(crate) use replay::{Gap, Outcome, replay, replay_past_bug};
 pub(crate) use seedbed_libtest::package::default_corpus as default_folder;
 
 use std::path::Path;
 
+use seedbed_libtest::variables::is_strict;
+use seedbed_libtest::warning::warn;
 use seedbed_support::corpus::{RESTORE, is_of_program};
 use seedbed_support::spelling::closest;
 
@@ -116,11 +118,11 @@ pub(crate) fn unreadable(path: &Path, error: &BadTrace) -> Regressed {
 }
 
 /// Replays one file of the corpus with its scenario and with the twin that it names. Returns the
-/// scenario's name.
+/// scenario's name. Warns if the file might pass with its bug, too.
 ///
 /// # Errors
 /// If the file can't be read, the violation differs from the recorded one, or the twin violates a
-/// property, too.
+/// property, too. With `SEEDBED_STRICT=1`, the warning is an error as well.
 pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Regressed> {
     let name = path.display().to_string();
     let file = Trace::read(path).map_err(|error| unreadable(path, &error))?;
@@ -130,7 +132,16 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
     let scenario = known(&file.scenario)?;
     let is_broken = scenario.expected(&file.settings) != Expect::Holds;
     let twin = file.kept_by.as_deref().filter(|_| is_broken).map(known).transpose()?;
-    match replay(scenario, twin, &file).map_err(|stale| bad(stale.to_string()))?.outcome {
+    let replayed = replay(scenario, twin, &file).map_err(|stale| bad(stale.to_string()))?;
+    if let Some(gap) = replayed.gap {
+        let reason = gap.warning(path);
+        let next = "to accept its replay, test its scenario with `seedbed::testing::test`";
+        if is_strict() {
+            return Err(Regressed { file: name, reason, next: next.to_owned() });
+        }
+        warn(&format!("{reason}\n  {next}"));
+    }
+    match replayed.outcome {
         Outcome::Fixed | Outcome::StillBroken(_) => Ok(file.scenario),
         Outcome::WithoutClocks => Err(bad(WITHOUT_CLOCKS.to_owned())),
         Outcome::Regression(Trace { scenario, violation, .. }) => {

@@ -70,12 +70,11 @@ impl AnyScenario {
         current
     }
 
-    /// Reads a regression trace, and searches its neighbourhood for its violation. A changed time
-    /// constant may hide that even if every saved step is still enabled.
-    pub(super) fn read_and_search(&self, file: &Trace) -> Result<Adapted, Unsupported> {
+    /// Reads a regression trace. A changed time constant may hide its violation even if every saved
+    /// step is still enabled, so other times are always tried.
+    pub(crate) fn read_kept(&self, file: &Trace) -> Result<Adapted, Unsupported> {
         let run = self.read(file)?;
-        let run = if may_have_other_times(&run) { run } else { run.retimed(file) };
-        Ok(run.with_shifted_crash(file).searched(file))
+        Ok(if may_have_other_times(&run) { run } else { run.retimed(file) })
     }
 
     /// Refuses a trace whose own scenario is in the catalogue, and belongs to another protocol.

@@ -260,27 +260,7 @@ impl AnyScenario {
     /// # Errors
     /// As for [`replay_trace`](AnyScenario::replay_trace).
     pub fn reproduce(&self, file: &Trace) -> Result<Option<Trace>, Unsupported> {
-        Self::violation_in(&self.read(file)?, file)
-    }
-
-    /// Replays a regression trace like [`reproduce`](Self::reproduce), and searches near it. Also
-    /// returns the run that the trace has become.
-    pub(crate) fn reproduce_kept(
-        &self,
-        file: &Trace,
-    ) -> Result<(Option<Trace>, Adapted), Unsupported> {
-        let run = self.read_and_search(file)?;
-        // A longer timeout may remove a timer and all that followed it. Such a trace shows its bug
-        // again with the old timeout, so a test only warns of the omitted steps.
-        let gets_warning = run.instance.timed() && !run.omitted.is_empty();
-        match Self::violation_in(&run, file) {
-            Err(Unsupported::Outdated) if gets_warning => Ok((None, run)),
-            again => Ok((again?, run)),
-        }
-    }
-
-    /// The result of [`reproduce`](Self::reproduce), for the run that a trace has become.
-    fn violation_in(run: &Adapted, file: &Trace) -> Result<Option<Trace>, Unsupported> {
+        let run = self.read(file)?;
         let violation = run.violation(file)?.cloned();
         if violation.is_none() && run.kept.is_little() {
             return Err(Unsupported::Outdated);

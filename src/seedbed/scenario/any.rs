@@ -60,8 +60,12 @@ pub struct AnyScenario {
     pub(crate) state_classes: Option<Arc<dyn StateClasses>>,
     /// Why the large world has no settings, if the code that derives them has panicked.
     ill_formed: Option<String>,
+    /// Changes each instance, in the tests of regression traces.
+    edit: Option<InstanceEdit>,
     typed: Arc<dyn Draft>,
 }
+
+type InstanceEdit = Arc<dyn Fn(&Instance) -> Instance + Send + Sync>;
 
 /// The complete settings of a scenario's two worlds.
 #[cfg(feature = "cli")]
@@ -98,6 +102,7 @@ impl AnyScenario {
             excludes_faults: false,
             overrides: Settings::default(),
             large_budgets: declared.large_budgets(),
+            edit: None,
             typed: scenario.into(),
         }
     }
@@ -159,7 +164,10 @@ impl AnyScenario {
             optional: Some(&optional),
             state_classes,
         };
-        let instance = instance_under(&*self.typed, &settings.into(), overrides);
+        let mut instance = instance_under(&*self.typed, &settings.into(), overrides);
+        if let Some(edit) = &self.edit {
+            instance = Arc::new(edit(&instance));
+        }
         match self.ill_formed.clone() {
             None => instance,
             ill_formed => Arc::new(Instance { ill_formed, ..Instance::clone(&instance) }),
@@ -284,6 +292,13 @@ impl AnyScenario {
         let mut typed = self.typed.copy();
         typed.copy_config(&*other.typed)?;
         Some(AnyScenario { typed: typed.into(), ..self.clone() })
+    }
+
+    /// A copy in which each instance is edited, for example by a wrapper around its machine.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_edit(&self, edit: InstanceEdit) -> AnyScenario {
+        AnyScenario { edit: Some(edit), ..self.clone() }
     }
 
     /// Whether `check` covers only the runs with a [given beginning](Scenario::begins_with).

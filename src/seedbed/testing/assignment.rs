@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use seedbed_support::corpus::is_of_program;
 
-use crate::report::regressions;
+use crate::report::regressions::{self, Gap};
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
 
@@ -36,14 +36,11 @@ impl TestScenarios<'_> {
         };
         let renamed = |(scenario, fit): (&AnyScenario, Fit)| {
             let (name, test) = (scenario.name.clone(), self.owner(scenario));
-            let trace = with_current_calls(
-                scenario,
-                scenario.with_current_bounds(&file).with(|it| {
-                    it.scenario = name;
-                    it.test = test;
-                }),
-            );
-            Some((with_accepted_omissions(scenario, trace)?, fit))
+            let trace = scenario.with_current_bounds(&file).with(|it| {
+                it.scenario = name;
+                it.test = test;
+            });
+            Some((with_accepted_replay(scenario, trace)?, fit))
         };
         match chosen.and_then(renamed) {
             Some((trace, fit)) => {
@@ -74,24 +71,12 @@ impl TestScenarios<'_> {
     }
 }
 
-/// A trace with the calls that the scenario's workload makes today. Its other steps stay, because
-/// those that a fix has made impossible are needed when the bug comes back.
-fn with_current_calls(scenario: &AnyScenario, mut file: Trace) -> Trace {
-    for _ in 0..file.trace.len() {
-        let Some(call) = scenario.read(&file).ok().and_then(|run| run.changed_call) else { break };
-        let step = file.trace.iter_mut().find(|step| **step == call.was);
-        *step.expect("the call is a step of the trace") = call.is;
-    }
-    file
-}
-
-/// A trace that no longer warns of the steps which the scenario omits today; `None` if too little
-/// is left of it.
-fn with_accepted_omissions(scenario: &AnyScenario, mut file: Trace) -> Option<Trace> {
-    let (again, run) = scenario.reproduce_kept(&file).ok()?;
-    if let Some(owner) = file.test.as_mut().filter(|_| again.is_none()) {
-        owner.omitted = run.omitted;
-        owner.omitted.extend(run.blocked_tick);
+/// A trace with a snapshot of today's replay, if it would get a warning without one. Its own steps
+/// stay, for when the bug comes back. `None` if nothing is left of the trace.
+fn with_accepted_replay(scenario: &AnyScenario, mut file: Trace) -> Option<Trace> {
+    let replay = regressions::replay_past_bug(scenario, &file).ok()?;
+    if let (Some(Gap::Evidence(doubt)), Some(owner)) = (replay.gap, &mut file.test) {
+        owner.accepted = Some(doubt.snapshot);
     }
     Some(file)
 }

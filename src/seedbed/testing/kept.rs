@@ -3,19 +3,19 @@
 use std::path::Path;
 
 use seedbed_libtest::commands::quoted_path;
+use seedbed_libtest::variables::is_strict;
 
 use crate::report::regressions::{self, Gap, Outcome};
 use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::Trace;
-use crate::trace::adapted::ChangedCall;
 
 use super::report::{Report, Source};
 use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::{other_programs, test_state};
 
 /// The note on a failure whose run is not the saved one.
-const ADAPTED: &str = "this run is near the saved one, and differs from it in some steps";
+const ADAPTED: &str = "this run differs from the saved one in some steps";
 
 /// What a kept trace says about its scenario.
 pub(super) enum Evidence {
@@ -25,6 +25,8 @@ pub(super) enum Evidence {
     Regression(Box<Report>),
     /// The trace no longer tests what it was kept for, as this message says.
     Stale(String),
+    /// The trace might pass with its bug, too, and `SEEDBED_STRICT` makes that this failure.
+    Doubtful(String),
     /// The trace can't be judged. The user hears why when the test ends.
     Skipped,
 }
@@ -55,7 +57,7 @@ pub(super) fn replay(
     let doubt = matches!(replay.outcome, Outcome::Fixed).then(|| {
         let gap = replay.gap.filter(|_| !tested.is_of_other_test(path, file));
         let of_scenario = || change_of_name_and_settings(tested, scenario, (path, file));
-        gap.map(|gap| of_gap(tested, (path, file), &gap)).or_else(of_scenario)
+        gap.map(|gap| of_gap(tested, path, &gap)).or_else(of_scenario)
     });
     let evidence = match replay.outcome {
         Outcome::Fixed => Evidence::AsExpected { is_adapted, violation: None },
@@ -70,6 +72,9 @@ pub(super) fn replay(
         }
         Outcome::WithoutClocks => {
             let warning = format!("{} was not judged: {WITHOUT_CLOCKS}", path.display());
+            if is_strict() {
+                return strict_failure(tested, path, &warning);
+            }
             test_state::warn_unless_replayed(path, warning);
             return Evidence::Skipped;
         }
@@ -78,37 +83,32 @@ pub(super) fn replay(
         other_programs::note_replayed(&tested.package, path);
     }
     match doubt.flatten() {
+        Some(warning) if is_strict() => return strict_failure(tested, path, &warning),
         Some(warning) => test_state::note_doubtful(path, tested.position, warning),
         None => test_state::note_replayed(path, tested.position),
     }
     evidence
 }
 
+/// The failure that `SEEDBED_STRICT` makes of a warning.
+fn strict_failure(tested: &TestScenarios<'_>, path: &Path, warning: &str) -> Evidence {
+    test_state::note_replayed(path, tested.position);
+    Evidence::Doubtful(format!("{warning}\n  this fails the test because SEEDBED_STRICT is set"))
+}
+
 /// The warning for a trace that passes, but that would perhaps pass with its bug, too.
-fn of_gap(tested: &TestScenarios<'_>, (path, file): (&Path, &Trace), gap: &Gap) -> String {
-    let (reason, remedy) = match gap {
-        Gap::Property(name) => (
-            format!("its scenario no longer has the property \"{name}\""),
-            format!(
-                "if that was renamed, write the new name into the file; if the trace is another \
-                 test's, run that test with SEEDBED_KEEP={}",
-                quoted_path(path)
-            ),
+fn of_gap(tested: &TestScenarios<'_>, path: &Path, gap: &Gap) -> String {
+    let remedy = match gap {
+        Gap::Property(_) => format!(
+            "if that was renamed, write the new name into the file; if the trace is another \
+             test's, run that test with SEEDBED_KEEP={}",
+            quoted_path(path)
         ),
-        Gap::Call(ChangedCall { was, is }) => (
-            format!("the workload has changed, and `{was}` is now `{is}`"),
-            format!("if it still fails without the fix, run: {}", tested.assigning(path)),
-        ),
-        Gap::EarlyTimer(step) => (
-            format!("a timer that never fires in the trace now expires before step {step}"),
-            format!("if it still fails without the fix, run: {}", tested.assigning(path)),
-        ),
-        Gap::Omitted(step) => (
-            format!("step {step}, `{}`, no longer happens", file.trace[*step]),
-            format!("if the fix has removed that step, run: {}", tested.assigning(path)),
-        ),
+        Gap::Evidence(_) => {
+            format!("to accept this replay as one without the bug, run: {}", tested.assigning(path))
+        }
     };
-    format!("{} may no longer detect its bug: {reason}; {remedy}", path.display())
+    format!("{}\n  {remedy}", gap.warning(path))
 }
 
 /// The warning for a trace that a scenario has replayed only because of its position in the test.

@@ -152,7 +152,7 @@ impl<'a> List<'a> {
                 self.regressed.insert(report.scenario.name.clone());
                 return Err(self.failure_text(*report));
             }
-            Evidence::Stale(message) => return Err(message),
+            Evidence::Stale(message) | Evidence::Doubtful(message) => return Err(message),
             Evidence::Skipped => {}
         }
         Ok(Summary::default())

@@ -14,7 +14,8 @@
 //! | `SEEDBED_SCHEDULER=walk` | simulates under this scheduler |
 //! | `SEEDBED_REPLAY=FILE` | replays a saved trace instead of running its scenario |
 //! | `SEEDBED_KEEP=1` | keeps the trace of each failure in `reports/regressions` |
-//! | `SEEDBED_KEEP=FILE` | assigns a saved trace to the test that runs, and keeps it |
+//! | `SEEDBED_KEEP=FILE` | assigns a saved trace to the test that runs, and accepts its replay |
+//! | `SEEDBED_STRICT=1` | fails if a regression trace may no longer detect its bug |
 //! | `SEEDBED_SCENARIO=NAME` | names the scenario for `SEEDBED_KEEP=FILE`, if several fit |
 //! | `SEEDBED_JUNIT=FILE` | writes one JUnit XML file for all tests of a run |
 //! | `GITHUB_ACTIONS` | reports failures as GitHub annotations, too |

@@ -138,6 +138,7 @@ fn after_kept_traces(tested: &TestScenarios<'_>, engine: Engine<'_>) -> Report {
                 known_violation = known_violation.or(violation);
             }
             Evidence::Regression(report) => regression = regression.or(Some(report)),
+            Evidence::Doubtful(message) => panic!("{message}"),
             Evidence::Stale(message) if scenario.expected(&file.settings) == Expect::Holds => {
                 panic!("{message}")
             }

@@ -53,7 +53,7 @@ impl<'a> TestScenarios<'a> {
             small: scenario.small_settings(),
             large: scenario.large_settings(),
             siblings: siblings.map(|it| it.name.clone()).collect(),
-            omitted: Vec::new(),
+            accepted: None,
         })
     }
 

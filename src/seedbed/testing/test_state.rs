@@ -18,6 +18,9 @@ use crate::world::Settings;
 /// The files that some test of this process has replayed, or has warned of.
 static HANDLED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
+/// What an assignment adds to its message if it has accepted the trace's replay.
+const ACCEPTED: &str = "\n  its replay is accepted, and stands in the file under `accepted`";
+
 thread_local! {
     static STATE: RefCell<TestState> = RefCell::default();
 }
@@ -134,13 +137,11 @@ impl Drop for TestState {
             let (file, scenario) = (destination.display(), &trace.scenario);
             let test = trace.test.as_ref().map(|it| format!(" in the test `{}`", it.id.name));
             let test = test.unwrap_or_default();
-            let omitted = trace.test.iter().flat_map(|owner| &owner.omitted);
-            let omitted = String::from_iter(
-                omitted.map(|step| format!("\n  it may omit step {step}: {}", trace.trace[*step])),
-            );
+            let is_accepted = trace.test.as_ref().is_some_and(|owner| owner.accepted.is_some());
+            let accepted = if is_accepted { ACCEPTED } else { "" };
             lines.push(match trace.write(destination) {
                 Ok(()) => {
-                    format!("{file} is now a regression trace of `{scenario}`{test}{omitted}")
+                    format!("{file} is now a regression trace of `{scenario}`{test}{accepted}")
                 }
                 Err(error) => format!("{file} can't be written: {error}"),
             });

@@ -22,5 +22,5 @@ pub use interval::Interval;
 pub use limit::Limit;
 pub use partition::{Partition, PartitionKind};
 pub use property::{CALLS_RETURN, Expect, Kind, Liveness, Property};
-pub(crate) use random::Random;
+pub use random::Random;
 pub use renaming::Renaming;

@@ -7,10 +7,12 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 pub struct Random(ChaCha8Rng);
 
 impl Random {
+    /// The choices of a seed.
     pub fn new(seed: u64) -> Random {
         Random(ChaCha8Rng::seed_from_u64(seed))
     }
 
+    /// The next 32 random bits.
     pub fn word(&mut self) -> u32 {
         self.0.next_u32()
     }

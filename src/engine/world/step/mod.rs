@@ -10,5 +10,5 @@ pub(crate) use costs::torn_step_costs;
 pub use effect_sink::{EffectSink, Refused, Tearing};
 pub use effects::{Event, Input, StepContext, StepEffect};
 pub use lane::{Lane, PacketKind};
-pub(crate) use transition::next_choices;
+pub use transition::next_choices;
 pub use transition::{CrashPoint, Transition, TransitionKind};

@@ -154,7 +154,7 @@ impl Transition {
 ///
 /// `arities` has the number of values of each choice. The result ends at the choice that changed,
 /// because later choices may depend on it. They then take their first value.
-pub(crate) fn next_choices(taken: &[u32], arities: &[u32]) -> Option<Vec<u32>> {
+pub fn next_choices(taken: &[u32], arities: &[u32]) -> Option<Vec<u32>> {
     let last = (0..taken.len()).rev().find(|n| taken[*n] + 1 < arities[*n])?;
     let mut next = taken[..=last].to_vec();
     next[last] += 1;

@@ -17,6 +17,13 @@ macro_rules! delegate {
 macro_rules! forward_queries {
     () => {
         $crate::delegate! {
+            fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
+            fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
+        }
+        $crate::forward_queries!(except the workload);
+    };
+    (except the workload) => {
+        $crate::delegate! {
             fn layers() -> &Layers;
             fn fault_timer(timer: Timer) -> Option<FaultTimer>;
             fn has_unsynced_files(disk: Disk) -> bool;
@@ -28,8 +35,6 @@ macro_rules! forward_queries {
             fn protocol_state(state: State) -> State;
             fn has_read_clock() -> bool;
             fn judges_by_clock() -> bool;
-            fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
-            fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
             fn watch(monitors: Monitors, events: &[Event], node: Option<Running>)
                 -> (Monitors, Option<(usize, String)>);
             fn breaks_alone(node: Running) -> Option<usize>;

@@ -1,9 +1,12 @@
 //! Replays one trace of the regression corpus with its scenario.
 
+use std::path::Path;
+
+use seedbed_traces::regression::{Doubt, Judgement, judge};
+
 use crate::run::Unsupported;
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
-use crate::trace::adapted::ChangedCall;
 use crate::world::{Finding, Settings};
 
 /// What the replay of a regression trace has found.
@@ -14,15 +17,23 @@ pub(crate) struct Replay {
     pub gap: Option<Gap>,
 }
 
-/// A change of a scenario after which a trace may pass although its bug is back.
+/// Why a trace that passes might pass with its bug, too.
 pub(crate) enum Gap {
     /// The scenario no longer has this property, which the trace violates.
     Property(String),
-    Call(ChangedCall),
-    /// The call, timer or fault with this index in the trace no longer happens.
-    Omitted(usize),
-    /// A timer that never fires in the trace expires before the tick with this index.
-    EarlyTimer(usize),
+    /// Neither the replay nor the search shows that the bug is gone.
+    Evidence(Box<Doubt>),
+}
+
+impl Gap {
+    /// The warning for a trace with this gap, without a remedy.
+    pub fn warning(&self, path: &Path) -> String {
+        let reason = match self {
+            Gap::Property(name) => format!("its scenario no longer has the property \"{name}\""),
+            Gap::Evidence(doubt) => doubt.to_string(),
+        };
+        format!("{} may no longer detect its bug: {reason}", path.display())
+    }
 }
 
 pub(crate) enum Outcome {
@@ -64,20 +75,7 @@ pub(crate) fn replay(
     // A test also keeps the failure of a variant that violates another property than its own.
     let is_past_bug = expected.is_none() || file.test.is_some() && recorded.as_deref() != expected;
     if is_past_bug {
-        let file = &scenario.with_current_bounds(file);
-        let (again, run) = scenario.reproduce_kept(file)?;
-        let outcome = match again.filter(|again| property(&again.violation).as_deref() != expected)
-        {
-            None => Outcome::Fixed,
-            Some(again) => regression(scenario, again),
-        };
-        let missing = recorded.filter(|_| !scenario.has_violated_property(file));
-        let accepted = file.test.as_ref().map_or(&[][..], |owner| &owner.omitted);
-        let omitted = run.omitted.iter().find(|step| !accepted.contains(step));
-        let blocked = run.blocked_tick.filter(|step| !accepted.contains(step));
-        let omitted = omitted.map(|step| Gap::Omitted(*step)).or(blocked.map(Gap::EarlyTimer));
-        let gap = missing.map(Gap::Property).or(run.changed_call.map(Gap::Call)).or(omitted);
-        return Ok(Replay { outcome, is_adapted: run.change.is_some(), gap });
+        return replay_past_bug(scenario, &scenario.with_current_bounds(file));
     }
     let described = scenario.replay_trace(file)?;
     let found = described.violation.map(|violation| violation.property);
@@ -100,6 +98,21 @@ pub(crate) fn replay(
     Ok(Replay { outcome, is_adapted, gap: None })
 }
 
+/// Replays the trace of a bug that should be gone, and searches the runs with its calls and faults.
+pub(crate) fn replay_past_bug(scenario: &AnyScenario, file: &Trace) -> Result<Replay, Stale> {
+    let run = scenario.read_kept(file)?;
+    let expected = scenario.expected(&file.settings).violated();
+    let (outcome, gap) = match judge(&run, file, expected).map_err(Unsupported::from)? {
+        Judgement::Violated(again) => (regression(scenario, *again), None),
+        Judgement::Exhaustive | Judgement::RecordedRun | Judgement::AcceptedRun => {
+            (Outcome::Fixed, None)
+        }
+        Judgement::LacksProperty(name) => (Outcome::Fixed, Some(Gap::Property(name))),
+        Judgement::Doubtful(doubt) => (Outcome::Fixed, Some(Gap::Evidence(doubt))),
+    };
+    Ok(Replay { outcome, is_adapted: run.change.is_some(), gap })
+}
+
 /// What a regression trace does to the test of a scenario that should hold.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +120,7 @@ pub(crate) fn replay(
 pub enum TestEffect {
     /// The test fails with a violation of this property.
     Fails(String),
-    /// The test fails, because too little is left of the trace.
+    /// The test fails, because nothing is left of the trace.
     IsStale,
     /// The test passes with a warning.
     Warns,
@@ -118,15 +131,21 @@ pub enum TestEffect {
 impl TestEffect {
     /// Replays a trace as a test does, but prints and writes nothing.
     pub fn of(scenario: &AnyScenario, file: &Trace) -> TestEffect {
+        TestEffect::with_run(scenario, file).0
+    }
+
+    /// Like [`of`](Self::of), but also returns the run that fails the test.
+    pub fn with_run(scenario: &AnyScenario, file: &Trace) -> (TestEffect, Option<Trace>) {
         match replay(scenario, None, file) {
-            Err(_) => TestEffect::IsStale,
+            Err(_) => (TestEffect::IsStale, None),
             Ok(Replay { outcome: Outcome::Regression(run), .. }) => {
-                TestEffect::Fails(run.violation.expect("a regression has a violation").property)
+                let violation = run.violation.as_ref().expect("a regression has a violation");
+                (TestEffect::Fails(violation.property.clone()), Some(run))
             }
             Ok(Replay { outcome: Outcome::WithoutClocks, .. } | Replay { gap: Some(_), .. }) => {
-                TestEffect::Warns
+                (TestEffect::Warns, None)
             }
-            Ok(_) => TestEffect::Passes,
+            Ok(_) => (TestEffect::Passes, None),
         }
     }
 }

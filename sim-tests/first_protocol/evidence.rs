@@ -1,0 +1,100 @@
+//! When the search for the bug of a regression trace counts as exhaustive.
+
+use seedbed::prelude::*;
+use seedbed::report::regressions::TestEffect;
+use seedbed::scenario::Clocks;
+use seedbed::trace::Trace;
+
+const QUIET: &str = "no bell rings";
+const STOPS: &str = "each bell stops";
+
+#[derive(Clone, Copy, Debug)]
+struct Config {
+    has_bug: bool,
+    reads_clock: bool,
+}
+
+const BROKEN: Config = Config { has_bug: true, reads_clock: false };
+const FIXED: Config = Config { has_bug: false, ..BROKEN };
+
+/// Whether the bell rings. A call at node 0 rings that of node 1, or else sends it another message.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Bell(bool);
+
+impl Protocol for Bell {
+    types!(Config = Config, Msg = bool, Op = u32);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Bell(false)
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, _) => {
+                if ctx.config.reads_clock {
+                    let _ = ctx.now();
+                }
+                ctx.send(NodeId(1), ctx.config.has_bug);
+                ctx.reply(call, ());
+            }
+            Recv(_, rings) => self.0 = rings,
+            _ => {}
+        }
+    }
+}
+
+fn bells(config: Config) -> Scenario<Bell> {
+    Scenario::<Bell>::with_config(config).named("bell").clients(1).workload(|_| (NodeId(0), 7))
+}
+
+fn quiet(config: Config) -> Scenario<Bell> {
+    bells(config).each_node(QUIET, |bell| !bell.0)
+}
+
+fn kept(broken: &Scenario<Bell>) -> Trace {
+    Trace::read(&broken.check().file.expect("it has failed")).expect("it is a trace")
+}
+
+fn effect(scenario: Scenario<Bell>, trace: &Trace) -> TestEffect {
+    TestEffect::of(&scenario.into(), trace)
+}
+
+#[test]
+fn a_call_or_a_fault_must_still_happen_but_no_timer() {
+    for (step, expected) in [
+        ("n1's timer Renew fires", TestEffect::Passes),
+        ("n1 crashes", TestEffect::Warns),
+        ("lost: true from n0 to n1", TestEffect::Warns),
+        ("p0#1 calls 7 at n0", TestEffect::Warns),
+    ] {
+        let mut trace = kept(&quiet(BROKEN));
+        trace.trace.push(step.to_owned());
+        assert_eq!(effect(quiet(FIXED), &trace), expected, "{step}");
+    }
+}
+
+#[test]
+fn a_call_must_keep_its_node_and_its_arguments() {
+    let trace = kept(&quiet(BROKEN));
+    for call in [(NodeId(2), 7), (NodeId(0), 8)] {
+        assert_eq!(effect(quiet(FIXED).workload(move |_| call), &trace), TestEffect::Warns);
+    }
+    let choosing = |config| quiet(config).workload(|client| (NodeId(0), client.choose(9)));
+    assert_eq!(effect(choosing(FIXED), &trace), TestEffect::Passes);
+    assert_eq!(effect(choosing(BROKEN), &trace), TestEffect::Fails(QUIET.to_owned()));
+}
+
+#[test]
+fn the_horizon_is_a_bound_if_a_node_reads_its_clock() {
+    let timed = |config| quiet(config).clocks(Clocks::Perfect).delay(0..=1).horizon(2);
+    let trace = kept(&timed(BROKEN));
+    assert_eq!(effect(timed(FIXED), &trace), TestEffect::Passes);
+    assert_eq!(effect(timed(Config { reads_clock: true, ..FIXED }), &trace), TestEffect::Warns);
+}
+
+#[test]
+fn a_search_that_never_tests_the_property_is_no_evidence() {
+    let rings = |system: &seedbed::scenario::System<'_, Bell>| system.nodes().any(|bell| bell.0);
+    let stopping = |config| bells(config).leads_to(STOPS, rings, move |system| !rings(system));
+    assert_eq!(effect(stopping(FIXED), &kept(&stopping(BROKEN))), TestEffect::Warns);
+}
