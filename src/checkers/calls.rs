@@ -12,6 +12,7 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::linearizable::{self, Effort};
 use crate::memory::{Assumptions, CallNames, Memory};
+use crate::subject::keyed::Keyed;
 use crate::subject::{Subject, Typed, Words};
 use crate::verdict::Verdict;
 use crate::{interleave, witness};
@@ -30,6 +31,8 @@ pub struct Calls<'a> {
     memory: OnceLock<Result<Memory, String>>,
     /// Whether the calls are linearizable, once that is decided.
     linearizable: OnceLock<bool>,
+    /// The calls on each key, if these are the calls on several keys together.
+    keys: Vec<&'a Calls<'a>>,
 }
 
 impl<'a> Calls<'a> {
@@ -78,7 +81,38 @@ impl<'a> Calls<'a> {
             until: None,
             memory: OnceLock::new(),
             linearizable: OnceLock::new(),
+            keys: Vec::new(),
         }
+    }
+
+    /// The calls on several keys of one history together. Each key is given in EDN.
+    ///
+    /// # Panics
+    /// If there is no key.
+    #[doc(hidden)]
+    pub fn together(keys: &[(&'a str, &'a Calls<'a>)]) -> Self {
+        let subjects = Vec::from_iter(keys.iter().map(|(key, calls)| (*key, calls.subject())));
+        let (_, first) = keys[0];
+        Calls {
+            subject: Box::new(Keyed::new(&subjects)),
+            marks: first.marks,
+            // The clock of a key has only the times of that key's calls.
+            clock: None,
+            assumptions: first.assumptions.clone(),
+            names: None,
+            threads: first.threads,
+            bytes: first.bytes,
+            until: first.until,
+            memory: OnceLock::new(),
+            linearizable: OnceLock::new(),
+            keys: keys.iter().map(|(_, calls)| *calls).collect(),
+        }
+    }
+
+    /// Whether these are the calls on several keys [together](Calls::together).
+    #[doc(hidden)]
+    pub fn are_of_several_keys(&self) -> bool {
+        !self.keys.is_empty()
     }
 
     /// Sets the names by which the models of reads and writes refer to calls in an explanation.
@@ -162,6 +196,9 @@ impl<'a> Calls<'a> {
     /// Whether the calls are known to be linearizable, for a model that this implies.
     #[doc(hidden)]
     pub fn is_linearizable(&self, budget: u64) -> bool {
+        if self.are_of_several_keys() {
+            return self.keys.iter().all(|calls| calls.is_linearizable(budget));
+        }
         if self.is_timed() && self.linearizable.get().is_none() {
             memory_limit::without_announcements(|| self.linearized(budget));
         }
@@ -171,7 +208,9 @@ impl<'a> Calls<'a> {
     /// Checks sequential consistency. An independent checker confirms the witness.
     #[doc(alias = "sequential consistency")]
     pub fn sequenced(&self, budget: u64) -> Verdict {
-        confirmed(interleave::judge(self.subject(), budget), |order| {
+        // Whoever joins keys has checked each of them before.
+        let checks_parts = !self.are_of_several_keys();
+        confirmed(interleave::judge(self.subject(), checks_parts, budget), |order| {
             witness::respects_sessions(self.subject(), order)
         })
     }

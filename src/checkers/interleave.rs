@@ -22,13 +22,14 @@ use crate::verdict::{Core, Verdict, Witness};
 
 const ALGORITHM: &str = "search";
 
-/// Checks sequential consistency. Each part of the object is first checked alone, because an order
-/// for each part is a necessary condition. Then all parts are checked together.
-pub fn judge(subject: &dyn Subject, budget: u64) -> Verdict {
+/// Checks sequential consistency. With `checks_parts`, each part of the object is first checked
+/// alone, because an order for each part is a necessary condition. Then all parts are checked
+/// together.
+pub fn judge(subject: &dyn Subject, checks_parts: bool, budget: u64) -> Verdict {
     let places: Vec<usize> = (0..subject.size()).collect();
     let mut history = PreparedHistory::new(subject, &places);
     let mut parts: BTreeSet<u32> = by_insertion(history.calls.iter().map(|call| call.part));
-    if parts.contains(&NONE) {
+    if !checks_parts || parts.contains(&NONE) {
         parts.clear();
     }
     let (count, mut steps, mut fine) = (parts.len(), 0, 0);

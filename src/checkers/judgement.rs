@@ -11,6 +11,7 @@ use serde::ser::{Serialize, SerializeStruct, Serializer};
 
 use crate::anomaly::Anomaly;
 use crate::invariant::findings;
+use crate::model::{Model, model_named};
 use crate::report::profile::Profile;
 use crate::staleness::Amount;
 use crate::subject::Lines;
@@ -28,8 +29,8 @@ pub struct Judgement {
     pub operations: usize,
     /// The number of processes.
     pub processes: usize,
-    /// The number of keys, if each value is paired with a key. Each key is then checked
-    /// independently.
+    /// The number of keys, if each key is an instance of the object. A
+    /// [local](crate::model::Model::is_local) model is then checked for each key independently.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<usize>,
     /// The number of reads that returned `nil`, if that result is treated as unknown. Such reads
@@ -318,7 +319,12 @@ impl Judgement {
         writeln!(f, "{file}: {object}, {calls}, {processes}")?;
         if let Some(keys) = self.keys {
             let keys = counted_as(keys, "key", "keys");
-            writeln!(f, "The history has {keys}; each key is checked independently.")?;
+            let mut models = self.models.iter().filter_map(|result| model_named(result.model));
+            if models.all(Model::is_local) {
+                writeln!(f, "The history has {keys}; each key is checked independently.")?;
+            } else {
+                writeln!(f, "The history has {keys}.")?;
+            }
         }
         if self.unknown_reads > 0 {
             let reads = counted_as(self.unknown_reads, "read", "reads");

@@ -6,6 +6,8 @@
 
 mod anomaly;
 pub mod calls;
+#[doc(hidden)]
+pub mod components;
 pub mod coverage;
 mod interleave;
 #[doc(hidden)]

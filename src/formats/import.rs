@@ -14,6 +14,7 @@ use std::io::BufRead;
 use std::path::Path;
 
 use seedbed_histories::object::{ANYONE, AbstractOp, Object};
+use seedbed_support::sorting::SortByInteger;
 
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Kind, Labels, Process};
@@ -88,6 +89,29 @@ pub struct Keys {
 }
 
 impl Keys {
+    /// The keys of calls whose operations name them, each with the time of its invocation. `None`
+    /// if some call has no single key.
+    #[doc(hidden)]
+    pub fn of_calls(calls: &mut dyn Iterator<Item = (u64, Option<String>)>) -> Option<Keys> {
+        let mut keys = Keys::default();
+        for (invoked, key) in calls {
+            let number = keys.number(&Form::String(key?));
+            keys.calls.push((invoked, number));
+        }
+        keys.calls.sort_by_integer(|(invoked, _)| *invoked);
+        Some(keys)
+    }
+
+    /// The number of a key, which is added if it is new.
+    fn number(&mut self, key: &Form) -> u32 {
+        let next = self.names.len() as u32;
+        let number = *self.numbers.entry(emit_str(key)).or_insert(next);
+        if number == next {
+            self.names.push(key.clone());
+        }
+        number
+    }
+
     /// The key of the call that was invoked at this time.
     pub fn of(&self, invoked: u64) -> Option<u32> {
         let place = self.calls.binary_search_by_key(&invoked, |(invoked, _)| *invoked).ok()?;
@@ -107,11 +131,7 @@ impl Keys {
             (false, _) => key_and_value(event)
                 .ok_or_else(|| format!("{} is not a pair [key value]", emit_str(&event.value)))?,
         };
-        let next = self.names.len() as u32;
-        let number = *self.numbers.entry(emit_str(&key)).or_insert(next);
-        if number == next {
-            self.names.push(key.clone());
-        }
+        let number = self.number(&key);
         if event.kind == Kind::Invoke {
             self.open.insert(process, number);
         } else if self.open.get(&process).is_some_and(|open| *open != number) {
@@ -151,6 +171,9 @@ pub type OfKey<Op, Ret> = (Option<Form>, History<Op, Ret>);
 impl<Op: Clone, Ret: Clone> Recorded<Op, Ret> {
     /// Splits the history by key, in order of the keys' first appearance. A history without keys
     /// stays in one piece.
+    ///
+    /// Only a local model, such as linearizability, holds whenever it holds for each piece.
+    /// Sequential and causal consistency don't: `Request` checks those for the keys together.
     pub fn split(self) -> Result<Vec<OfKey<Op, Ret>>, HistoryError> {
         let Some(keys) = self.keys else { return Ok(vec![(None, self.history)]) };
         let of_key = |calls: &[Call<Op, Ret>]| {

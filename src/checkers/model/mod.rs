@@ -88,7 +88,18 @@ pub fn model_named(name: &str) -> Option<&'static Model> {
 /// The models whose cost does not grow with the number of sessions.
 const LINEAR: [&str; 3] = ["cache", "read-your-writes", "monotonic-reads"];
 
+/// The models that constrain each key separately. All others relate a session's calls on different
+/// keys. `eventual` does so only in that causality must be acyclic.
+const LOCAL: [&str; 7] =
+    ["linearizable", "regular", "safe", "cache", "slow", "read-your-writes", "monotonic-reads"];
+
 impl Model {
+    /// Whether the model is *local*: a history satisfies it if the calls on each key do.
+    #[doc(alias = "compositional")]
+    pub fn is_local(&self) -> bool {
+        LOCAL.contains(&self.name)
+    }
+
     /// Checks a history against the model, within a step budget.
     #[doc(alias = "check")]
     pub fn judge(&self, calls: &Calls<'_>, budget: u64) -> Verdict {

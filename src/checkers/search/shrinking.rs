@@ -12,7 +12,6 @@ use std::time::Instant;
 use seedbed_histories::object::Visit;
 use seedbed_support::delta::leave_out;
 use seedbed_support::limit;
-use seedbed_support::small::SmallSet;
 use seedbed_support::sorting::CompactSort;
 
 use super::{Constraint, FIRST, Limits, Machine, PreparedCall};
@@ -23,6 +22,9 @@ const EFFORT: u64 = 2_000_000;
 
 /// The minimal budget of one attempt, if that much is left.
 const TRY: u64 = 100_000;
+
+/// The most parts of which each is tried alone. Each attempt looks at all calls.
+const MOST_SINGLE_PARTS: usize = 64;
 
 /// A search for orders of some kind.
 pub trait Refute<'a> {
@@ -137,7 +139,7 @@ impl<'a, S: Refute<'a>> Shrinking<'a, S> {
 
     /// Applies all reductions that preserve the contradiction.
     pub fn run(&mut self) {
-        self.leave_one_part();
+        self.drop_parts();
         // These come first, because they shorten the history most.
         let erasures = self.erasures().into_iter().map(Reduction::Erase).collect();
         self.reduce(erasures);
@@ -318,22 +320,26 @@ impl<'a, S: Refute<'a>> Shrinking<'a, S> {
         visits.into_iter().map(|(_, until, calls)| (until, calls)).collect()
     }
 
-    /// Tries to keep a single part of the object. This requires that no call touches more than one
-    /// part.
-    fn leave_one_part(&mut self) {
+    /// Tries to keep a single part of the object, or else fewer parts. This requires that no call
+    /// touches more than one part.
+    fn drop_parts(&mut self) {
         let left = self.left();
-        let part = |call: &usize| self.calls[*call].part;
-        let parts: SmallSet<u32> = left.iter().map(part).collect();
-        if parts.len() < 2 || parts.contains(&NONE) {
+        let mut parts: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+        for &call in &left {
+            parts.entry(self.calls[call].part).or_default().push(call);
+        }
+        if parts.len() < 2 || parts.contains_key(&NONE) {
             return;
         }
-        for one in parts {
+        for &one in parts.keys().take(MOST_SINGLE_PARTS) {
             let others = left.iter().filter(|call| self.calls[**call].part != one);
             let others: Vec<_> = others.map(|call| Reduction::Drop(*call)).collect();
             if self.attempt(&others) {
                 return;
             }
         }
+        let erase = |gone| Reduction::Erase(Erasure { gone, freed: Vec::new() });
+        self.reduce(parts.into_values().map(erase).collect());
     }
 
     fn is_silent(&self, call: usize) -> bool {

@@ -7,6 +7,8 @@
 
 #[doc(hidden)]
 pub use seedbed_support::interner;
+pub(crate) mod keyed;
+mod keyed_states;
 pub mod numbered;
 
 use std::cmp::Ordering;

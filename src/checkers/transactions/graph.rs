@@ -14,6 +14,7 @@ use seedbed_histories::history::Outcome;
 use super::history::{History, Map};
 use super::models::{Level, Order, Rule};
 use super::versions::{Pair, Read, Versions};
+use crate::components::components;
 use crate::subject::NONE;
 
 /// Why one transaction comes before another.
@@ -305,37 +306,9 @@ impl<'a> Graph<'a> {
         if order.len() == waits.len() { Ok(order) } else { Err(self.shortest_cycle()) }
     }
 
-    /// For each node its strongly connected component, by Gabow's algorithm.
+    /// For each node its strongly connected component.
     fn components(&self) -> Vec<u32> {
-        let (mut component, mut depth) = (vec![NONE; self.last.len()], vec![NONE; self.last.len()]);
-        let (mut stack, mut roots, mut path) = (Vec::new(), Vec::<u32>::new(), Vec::new());
-        for first in 0..self.last.len() as u32 {
-            let mut next = Some(first);
-            loop {
-                match next.map(|node| (node, depth[node as usize], component[node as usize])) {
-                    Some((node, NONE, _)) => {
-                        depth[node as usize] = stack.len() as u32;
-                        roots.push(stack.len() as u32);
-                        stack.push(node);
-                        path.push((node, self.edges_from(node)));
-                    }
-                    Some((_, depth, NONE)) => {
-                        roots.truncate(roots.partition_point(|it| *it <= depth))
-                    }
-                    _ => (),
-                }
-                let Some((node, edges)) = path.last_mut() else { break };
-                next = edges.next().map(|edge| edge.to);
-                let node = *node;
-                if next.is_none() {
-                    path.pop();
-                    if let Some(root) = roots.pop_if(|root| *root == depth[node as usize]) {
-                        stack.drain(root as usize..).for_each(|it| component[it as usize] = node);
-                    }
-                }
-            }
-        }
-        component
+        components(self.last.len(), |node| self.edges_from(node).map(|edge| edge.to))
     }
 
     /// The sorted transactions of each strongly connected component that has several.

@@ -1,6 +1,6 @@
 //! Counts the results and the keys of a history on which a model was evaluated.
 
-use super::results::Part;
+use super::part::Part;
 use super::selection::Method;
 use crate::coverage::{Coverage, Skip};
 use crate::model::Model;

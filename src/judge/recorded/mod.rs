@@ -5,10 +5,12 @@
 
 mod counter;
 mod coverage;
+mod groups;
 mod hints;
 mod initial;
 mod invariants;
 mod objects;
+mod part;
 mod request;
 mod results;
 mod schedule;

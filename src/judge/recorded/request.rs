@@ -56,6 +56,10 @@ pub struct Request {
     /// The time that is added to a timeout for each whole megabyte of the history. A file in gzip
     /// counts ten times. A pipe counts only once all files are open.
     pub time_per_megabyte: Duration,
+    /// Whether each key is checked only by itself, also for the models that are not
+    /// [local](crate::Model::is_local). Their verdicts then say what that leaves out. A history
+    /// without keys is refused.
+    pub key_by_key: bool,
 }
 
 impl Request {
@@ -75,6 +79,7 @@ impl Request {
             rename: Vec::new(),
             skip: Vec::new(),
             time_per_megabyte: Duration::ZERO,
+            key_by_key: false,
         }
     }
 

@@ -1,8 +1,9 @@
-//! The result of one model or measure for a whole history, whose keys are checked independently.
+//! The result of one model or measure for a whole history.
 //!
-//! The worst verdict of any key is the verdict of the history. A key whose initial value is unknown
-//! satisfies a model if it does so for some initial value.
+//! Each key is first checked by itself, which finds most violations quickly. For a model that is
+//! not local, the groups of keys follow. The worst verdict is the verdict of the history.
 
+use std::ptr;
 use std::time::Instant;
 
 use seedbed_checkers::invariant::definition::{Check, Checked};
@@ -10,6 +11,8 @@ use seedbed_support::limit;
 use seedbed_support::memory_limit::{self, NO_MEMORY};
 use seedbed_support::sorting::SortByInteger;
 
+use super::groups::{Groups, LEFT_OUT};
+use super::part::Part;
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
 use crate::coverage::{Coverage, Skip};
@@ -22,40 +25,6 @@ use crate::verdict::{Core, NO_TIME, Vacuous, Verdict};
 
 pub(super) fn out_of_time(measure: &Measure) -> Amount {
     Amount::Unknown { at_least: measure.least, at_most: None, why: NO_TIME.to_owned() }
-}
-
-/// The history of one key, or the whole history.
-pub(super) struct Part<'a> {
-    pub key: Option<String>,
-    /// The calls, once for each object that may have had them.
-    pub calls: Vec<Calls<'a>>,
-    /// Whether some response could be wrong.
-    pub has_evidence: bool,
-    /// Whether the response of one call could be wrong.
-    pub is_evidence: Box<dyn Fn(usize) -> bool + 'a>,
-    /// The number of calls whose result is unknown.
-    pub unknown_results: usize,
-    /// The object's own checks of these calls, if it has any.
-    pub own: Option<OwnCheck<'a>>,
-}
-
-type OwnCheck<'a> = Box<dyn Fn(Check, &mut Coverage) -> Checked + 'a>;
-
-impl Part<'_> {
-    pub fn has_returns(&self) -> bool {
-        let subject = self.calls[0].subject();
-        (0..subject.size()).any(|call| subject.span(call).returned.is_some())
-    }
-
-    /// Why the verdict *holds* of a general model or a measure says nothing about the calls of this
-    /// part, if that is so.
-    pub fn vacuity(&self, model: Option<&Model>) -> Option<Vacuous> {
-        match self.has_evidence {
-            true => model?.vacuity(&self.calls[0]),
-            false if self.has_returns() => Some(Vacuous::NoEvidence),
-            false => Some(Vacuous::NoCall),
-        }
-    }
 }
 
 pub(super) fn profile(judgement: &Judgement) -> Profile {
@@ -119,66 +88,139 @@ fn listed(subject: &dyn Subject, core: &mut Core) -> Vec<CoreCall> {
     }
 }
 
-/// Judges the history of each key against a model, up to the first violation. Also returns the
-/// calls that the verdict is about, and the order of all calls if there is one.
-pub(super) fn result<'a, 'b>(
-    parts: &'b [Part<'a>],
+/// What the keys and groups so far have shown.
+#[derive(Default)]
+struct Tally<'a> {
+    /// The first result with the highest rank, and the calls that it is about.
+    worst: Option<(Checked, &'a Calls<'a>)>,
+    /// The number of results that hold, and not only vacuously.
+    holding: usize,
+    orders: Vec<(&'a dyn Subject, Vec<usize>)>,
+}
+
+impl<'a> Tally<'a> {
+    fn add(&mut self, checked: Checked, calls: &'a Calls<'a>) {
+        self.holding += usize::from(matches!(checked, Ok(Verdict::Holds(_))));
+        if self.worst.as_ref().is_none_or(|(worst, _)| rank(worst) < rank(&checked)) {
+            self.worst = Some((checked, calls));
+        }
+    }
+
+    /// Adds the verdict of a general model. `vacuity` says why *holds* would mean nothing.
+    fn add_general(
+        &mut self,
+        verdict: Verdict,
+        calls: &'a Calls<'a>,
+        vacuity: &dyn Fn() -> Option<Vacuous>,
+    ) {
+        let mut vacuous = None;
+        if let Verdict::Holds(witness) = &verdict {
+            self.orders.push((calls.subject(), witness.order.clone()));
+            vacuous = vacuity();
+        }
+        self.add(vacuous.map_or(Ok(verdict), Err), calls);
+    }
+
+    fn is_violated(&self) -> bool {
+        matches!(self.worst, Some((Ok(Verdict::Violated(_)), _)))
+    }
+}
+
+/// Judges each key and then each group against a general model, up to the first violation.
+fn by_general_model<'a>(
+    parts: &'a [Part<'a>],
+    groups: &'a Groups<'a>,
+    model: &Model,
+    budget: u64,
+    until: Option<Instant>,
+) -> Tally<'a> {
+    let mut tally = Tally::default();
+    let mut initial_values = Vec::new();
+    for (index, part) in parts.iter().enumerate() {
+        let (verdict, initial) = part.judge(model, budget, until);
+        initial_values.push(initial);
+        // A key of a group can refute the model, but only the group can satisfy it.
+        if groups.with_part(model, index).is_none() || matches!(verdict, Verdict::Violated(_)) {
+            tally.add_general(verdict, &part.calls[initial], &|| part.vacuity(Some(model)));
+        }
+        if tally.is_violated() {
+            return tally;
+        }
+    }
+    for group in groups.for_model(model) {
+        let verdict = group.judge(model, &initial_values, budget, until);
+        tally.add_general(verdict, &group.calls, &|| group.vacuity(model));
+        if tally.is_violated() {
+            break;
+        }
+    }
+    tally
+}
+
+/// Runs one of the object's own checks on each key, up to the first violation.
+fn by_own_check<'a>(parts: &'a [Part<'a>], check: Check, coverage: &mut Coverage) -> Tally<'a> {
+    let mut tally = Tally::default();
+    for part in parts {
+        let checked = part.own.as_ref().expect("the object has checks")(check, coverage);
+        if part.key.is_some() {
+            coverage.add_each(Skip::UnreadKey, &[checked.is_ok()]);
+        }
+        tally.add(checked, &part.calls[0]);
+        if tally.is_violated() {
+            break;
+        }
+    }
+    tally
+}
+
+/// Why a model holds for a history with a number of `keys`, of which some are `holding`.
+fn on_keys(method: &Method, groups: &Groups<'_>, keys: usize, holding: usize) -> String {
+    match method {
+        _ if keys == 1 => "The model holds for the only key.".to_owned(),
+        Method::General(model) if groups.weaken(model) => format!(
+            "The model holds for each of the {keys} keys by itself, which leaves out {LEFT_OUT}."
+        ),
+        Method::General(model) if !model.is_local() => {
+            format!("The model holds for the {keys} keys together.")
+        }
+        _ if holding < keys => {
+            format!("The model holds for {holding} of the {keys} keys, and vacuously for the rest.")
+        }
+        _ => format!("The model holds for each of the {keys} keys."),
+    }
+}
+
+/// Judges a history against a model. Also returns the calls that the verdict is about, and the
+/// order of all calls if there is one.
+pub(super) fn result<'a>(
+    parts: &'a [Part<'a>],
+    groups: &'a Groups<'a>,
     selected: &Selected,
     budget: u64,
     until: Option<Instant>,
     coverage: &mut Coverage,
-) -> (ModelResult, &'b Calls<'a>, Option<Order>) {
+) -> (ModelResult, &'a Calls<'a>, Option<Order>) {
     let started = Instant::now();
     let model = selected.meaning.model;
     memory_limit::begin_model(Some(model));
-    let (mut total, mut about, mut orders) = (None, &parts[0].calls[0], Vec::new());
-    let (mut highest_rank, mut holding) = (None, 0);
-    for part in parts {
-        let (checked, calls) = match &selected.method {
-            Method::General(model) => {
-                let (verdict, calls) = judge_part(part, model, budget, until);
-                let mut vacuity = None;
-                if let Verdict::Holds(witness) = &verdict {
-                    orders.push((calls.subject(), witness.order.clone()));
-                    vacuity = part.vacuity(Some(model));
-                }
-                (vacuity.map_or(Ok(verdict), Err), calls)
-            }
-            Method::Own(check) => {
-                let checked = part.own.as_ref().expect("the object has checks")(*check, coverage);
-                if part.key.is_some() {
-                    coverage.add_each(Skip::UnreadKey, &[checked.is_ok()]);
-                }
-                (checked, &part.calls[0])
-            }
-            Method::Inapplicable(why) => (Ok(Verdict::NotApplicable(why.clone())), &part.calls[0]),
-        };
-        let rank = rank(&checked);
-        let mut verdict = checked.unwrap_or_else(Vacuous::verdict);
-        holding += usize::from(matches!(verdict, Verdict::Holds(_)));
-        if let Some(key) = &part.key {
-            verdict.concerns(key);
+    let Tally { worst, holding, orders } = match &selected.method {
+        Method::General(model) => by_general_model(parts, groups, model, budget, until),
+        Method::Own(check) => by_own_check(parts, *check, coverage),
+        Method::Inapplicable(why) => {
+            let worst = Some((Ok(Verdict::NotApplicable(why.clone())), &parts[0].calls[0]));
+            Tally { worst, ..Tally::default() }
         }
-        if highest_rank < Some(rank) {
-            highest_rank = Some(rank);
-            (total, about) = (Some(verdict), calls);
-        }
-        if matches!(total, Some(Verdict::Violated(_))) {
-            break;
-        }
+    };
+    let (checked, about) = worst.expect("a history has a part");
+    let mut verdict = checked.unwrap_or_else(Vacuous::verdict);
+    let part = parts.iter().find(|part| part.calls.iter().any(|calls| ptr::eq(calls, about)));
+    if let Some(key) = part.and_then(|part| part.key.as_ref()) {
+        verdict.concerns(key);
     }
-    let mut verdict = total.expect("a history has a part");
     match &mut verdict {
         Verdict::Unknown(_) if memory_limit::is_full() => verdict = Verdict::unknown(NO_MEMORY),
         Verdict::Holds(witness) if parts[0].key.is_some() => {
-            witness.explanation = match parts.len() {
-                keys if holding < keys => format!(
-                    "The model holds for {holding} of the {keys} keys, and vacuously for the rest."
-                )
-                .into(),
-                1 => "The model holds for the only key.".into(),
-                keys => format!("The model holds for each of the {keys} keys.").into(),
-            };
+            witness.explanation = on_keys(&selected.method, groups, parts.len(), holding).into();
         }
         _ => (),
     }
@@ -217,44 +259,6 @@ fn merged(model: &'static str, mut orders: Vec<(&dyn Subject, Vec<usize>)>) -> O
     let (calls, lines) =
         points.into_iter().map(|(_, invoked, line)| (number(invoked), line)).unzip();
     Some(Order { model, calls, lines })
-}
-
-/// Judges the history of one key. It satisfies the model if it does so for some initial value.
-fn judge_part<'a, 'b>(
-    part: &'b Part<'a>,
-    model: &Model,
-    budget: u64,
-    until: Option<Instant>,
-) -> (Verdict, &'b Calls<'a>) {
-    let mut found: Option<(Verdict, &Calls<'_>)> = None;
-    for (number, calls) in (1..).zip(&part.calls) {
-        let is_late = limit::is_over(until);
-        // A violation is final only if no other initial value can explain the history.
-        let is_final = number == part.calls.len()
-            && found.as_ref().is_none_or(|(verdict, _)| matches!(verdict, Verdict::Violated(_)));
-        let verdict = if is_late {
-            Verdict::unknown(NO_TIME)
-        } else if is_final {
-            model.judge(calls, budget)
-        } else {
-            memory_limit::without_announcements(|| model.judge(calls, budget))
-        };
-        let decides = matches!(verdict, Verdict::Holds(_) | Verdict::NotApplicable(_));
-        if decides || is_late {
-            return (verdict, calls);
-        }
-        let undecided = matches!(verdict, Verdict::Unknown(_));
-        if found.is_none() || undecided {
-            found = Some((verdict, calls));
-        }
-    }
-    let (mut verdict, calls) = found.expect("an object has an initial value");
-    if let (Verdict::Violated(core), true) = (&mut verdict, part.calls.len() > 1) {
-        let why = "Every initial value leads to a contradiction. The following one assumes an \
-            initial value that no call observed.";
-        core.explanation.insert(0, why.to_owned());
-    }
-    (verdict, calls)
 }
 
 /// Measures the staleness of a history's reads: the largest number of all keys.

@@ -13,7 +13,9 @@ use seedbed_support::memory_limit;
 use seedbed_support::sorting::CompactSort;
 
 use super::coverage;
-use super::results::{Part, result, vacuity};
+use super::groups::{Groups, LEFT_OUT};
+use super::part::Part;
+use super::results::{result, vacuity};
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
 use crate::coverage::Coverage;
@@ -38,25 +40,26 @@ const MANY: usize = 200;
 pub(super) type Hints<'a> = &'a dyn Fn(&Calls<'_>, &Core) -> Option<String>;
 
 /// A history, and how its models are checked.
-pub(super) struct Plan<'a, 'b> {
-    pub parts: &'b [Part<'a>],
-    pub models: &'b [Selected],
+pub(super) struct Plan<'a> {
+    pub parts: &'a [Part<'a>],
+    pub groups: &'a Groups<'a>,
+    pub models: &'a [Selected],
     /// Whether the first calls lead to an initial state.
     pub is_primed: bool,
     pub until: Option<Instant>,
-    pub hints: Hints<'b>,
+    pub hints: Hints<'a>,
     /// Shares the results so far.
-    pub publish: &'b dyn Fn(&Judgement),
+    pub publish: &'a dyn Fn(&Judgement),
 }
 
 /// A check of several models that is in progress.
-pub(super) struct Schedule<'a, 'b> {
-    plan: Plan<'a, 'b>,
+pub(super) struct Schedule<'a> {
+    plan: Plan<'a>,
     pub judgement: Judgement,
     /// For each model what the object's own check has counted.
     counted: Vec<Coverage>,
     /// For each violated model the calls that its core refers to.
-    violated: BTreeMap<&'static str, &'b Calls<'a>>,
+    violated: BTreeMap<&'static str, &'a Calls<'a>>,
     /// Whether linearizability decides the open models; `None` before its short try.
     is_linearizable: Option<bool>,
     follows_real_time: bool,
@@ -95,13 +98,14 @@ fn is_costly(model: &Model, calls: &Calls<'_>) -> bool {
         })
 }
 
-impl<'a, 'b> Schedule<'a, 'b> {
+impl<'a> Schedule<'a> {
     /// Starts with a judgement in which every model is unknown.
-    pub fn new(plan: Plan<'a, 'b>, mut judgement: Judgement) -> Self {
+    pub fn new(plan: Plan<'a>, mut judgement: Judgement) -> Self {
         let general = plan.models.iter().filter(|model| matches!(model.method, Method::General(_)));
         let general = Vec::from_iter(general.map(|model| model.meaning.model));
         let follows_real_time = general.iter().all(|name| *name == LINEARIZABLE)
-            || plan.parts.iter().all(|part| follows_real_time(&part.calls[0]));
+            || plan.parts.iter().all(|part| follows_real_time(&part.calls[0]))
+                && plan.groups.all.iter().all(|group| follows_real_time(&group.calls));
         for meaning in &mut judgement.meanings {
             if !follows_real_time && needs_timing(meaning.model) {
                 meaning.implies.retain(|weaker| needs_timing(weaker) || !general.contains(weaker));
@@ -142,16 +146,15 @@ impl<'a, 'b> Schedule<'a, 'b> {
 
     /// Checks each undecided model within a budget, the weakest first.
     pub fn round(&mut self, budget: u64) {
-        let Plan { models, parts, until, .. } = self.plan;
+        let Plan { models, parts, groups, until, .. } = self.plan;
         let mut order = Vec::from_iter(0..models.len());
         order.compact_sort_by_key(|index| models[*index].meaning.implies.len());
         for index in order {
             let Method::General(model) = models[index].method else { continue };
             let is_weaker = model.name != LINEARIZABLE;
-            if is_weaker
-                && self.is_open(index)
-                && parts.iter().any(|part| is_costly(model, &part.calls[0]))
-            {
+            let together = groups.for_model(model).iter().map(|group| &group.calls);
+            let mut all = parts.iter().map(|part| &part.calls[0]).chain(together);
+            if is_weaker && self.is_open(index) && all.any(|calls| is_costly(model, calls)) {
                 self.try_linearizability(index, budget);
             }
             if self.is_open(index) && !limit::is_over(until) {
@@ -164,7 +167,7 @@ impl<'a, 'b> Schedule<'a, 'b> {
     }
 
     /// The core of the first of the weakest violated models, and the calls that it refers to.
-    pub fn weakest_violation(&self) -> Option<(&Core, &'b Calls<'a>)> {
+    pub fn weakest_violation(&self) -> Option<(&Core, &'a Calls<'a>)> {
         let result = self.judgement.weakest_violated().next()?;
         let Verdict::Violated(core) = &result.verdict else { return None };
         Some((core, self.violated[result.model]))
@@ -215,13 +218,14 @@ impl<'a, 'b> Schedule<'a, 'b> {
 
     /// Runs the checker of a model, and draws the conclusions.
     fn check(&mut self, index: usize, budget: u64) {
-        let Plan { parts, models, until, hints, publish, .. } = self.plan;
+        let Plan { parts, groups, models, until, hints, publish, .. } = self.plan;
         publish(&self.judgement);
         let (mut result, calls, order) =
-            result(parts, &models[index], budget, until, &mut self.counted[index]);
+            result(parts, groups, &models[index], budget, until, &mut self.counted[index]);
         if let Verdict::Violated(core) = &result.verdict {
             memory_limit::announce_violation(|| core.explanation.join(" "));
-            if self.violated.is_empty() {
+            // The hints are about values, which each key explains if only a group fails.
+            if self.violated.is_empty() && !calls.are_of_several_keys() {
                 self.judgement.notes.extend(hints(calls, core));
             }
             self.violated.insert(result.model, calls);
@@ -238,7 +242,7 @@ impl<'a, 'b> Schedule<'a, 'b> {
     }
 
     /// Decides the open models that the verdict of one model settles.
-    fn conclude_from(&mut self, decided: usize, calls: &'b Calls<'a>) {
+    fn conclude_from(&mut self, decided: usize, calls: &'a Calls<'a>) {
         let name = self.judgement.models[decided].model;
         for index in 0..self.plan.models.len() {
             let Selected { meaning, method } = &self.plan.models[index];
@@ -265,21 +269,35 @@ impl<'a, 'b> Schedule<'a, 'b> {
         }
     }
 
-    /// Records that a model holds because a stronger one does, if it is applicable.
-    fn conclude_holds(&mut self, index: usize, stronger: &'static str) {
-        let lacking = self.plan.parts.iter().find_map(|part| {
-            let mut verdict = Verdict::NotApplicable(self.obstacle(index, &part.calls[0])?);
+    /// The verdict of a general model that is not applicable to some key, or to its group.
+    fn inapplicable(&self, model: &Model) -> Option<Verdict> {
+        self.plan.parts.iter().enumerate().find_map(|(index, part)| {
+            let mut verdict = Verdict::NotApplicable(model.obstacle(&part.calls[0])?);
+            if let Some(group) = self.plan.groups.with_part(model, index) {
+                return model.obstacle(&group.calls).map(Verdict::NotApplicable);
+            }
             part.key.iter().for_each(|key| verdict.concerns(key));
             Some(verdict)
-        });
-        let lacking = lacking.or_else(|| match self.plan.models[index].method {
-            Method::General(model) => vacuity(self.plan.parts, Some(model)).map(Vacuous::verdict),
-            _ => None,
-        });
-        let why = match stronger {
+        })
+    }
+
+    /// Records that a model holds because a stronger one does, if it is applicable.
+    fn conclude_holds(&mut self, index: usize, stronger: &'static str) {
+        let mut why = match stronger {
             LINEARIZABLE => "The history is linearizable, which implies this model.".to_owned(),
             _ => format!("The history satisfies {stronger}, which implies this model."),
         };
+        let mut lacking = None;
+        if let Method::General(model) = self.plan.models[index].method {
+            let vacuous = || vacuity(self.plan.parts, Some(model)).map(Vacuous::verdict);
+            lacking = self.inapplicable(model).or_else(vacuous);
+            if self.plan.groups.weaken(model) {
+                why = format!(
+                    "Each key by itself satisfies {stronger}, which implies this model. That \
+                     leaves out {LEFT_OUT}."
+                );
+            }
+        }
         let verdict = lacking.unwrap_or_else(|| Verdict::holds(stronger, why));
         self.judgement.models[index].verdict = self.unless_primed(index, verdict);
     }

@@ -17,7 +17,7 @@ use crate::history::edn::{Form, emit_str};
 use crate::history::export::to_jepsen_edn_with_keys;
 use crate::history::files::Files;
 use crate::history::import::{
-    Answered, Import, Recorded, first_calls, initial_of_key, name_holders, read_files,
+    Answered, Import, Keys, Recorded, first_calls, initial_of_key, name_holders, read_files,
 };
 use crate::history::text::faulty;
 use crate::history::{History, Value};
@@ -28,10 +28,12 @@ use crate::subject::Subject;
 use crate::subject::numbered::TimedOp;
 use crate::verdict::{Core, Verdict};
 
+use super::groups::{Groups, LEFT_OUT};
 use super::hints::{Hint, hints};
 use super::initial::{Initial, initial_values, missing_value};
+use super::part::Part;
 use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
-use super::results::{Part, excerpt, measured, out_of_time, profile};
+use super::results::{excerpt, measured, out_of_time, profile};
 use super::schedule::{Plan, Schedule};
 use super::selection::{Method, Selected, Selection, check_names};
 
@@ -148,7 +150,7 @@ impl Task<'_> {
     /// Judges a history that is read.
     pub fn judge_recorded<O: Import>(
         &self,
-        (recorded, notes): Noted<O>,
+        (mut recorded, notes): Noted<O>,
         objects: ObjectsOf<'_, O>,
         first: &[Answered<O>],
         own: Option<OwnChecks<'_, O>>,
@@ -169,6 +171,9 @@ impl Task<'_> {
             }
             None => Ok(()),
         };
+        if self.request.key_by_key && recorded.keys.is_none() {
+            recorded.keys = Some(self.keys_within::<O>(&recorded.history, objects)?);
+        }
         let parts = recorded.split().map_err(|it| self.files.error(faulty(0, it.to_string())))?;
         if read.is_primed {
             let calls = counted_as(first.len(), "call", "calls");
@@ -215,6 +220,54 @@ impl Task<'_> {
         self.judge_parts(&part.collect::<Vec<_>>(), &chosen, read, &edn)
     }
 
+    /// The keys that the operations of an object such as `kv` name.
+    fn keys_within<O: Import>(
+        &self,
+        history: &History<O::Op, O::Ret>,
+        objects: ObjectsOf<'_, O>,
+    ) -> Result<Keys, JudgeError> {
+        if !O::HAS_KEYS {
+            return Err(self.lacks_keys());
+        }
+        let object = &objects(None, history)[0];
+        let calls = history.calls().iter().chain(history.failed());
+        let mut keys = calls.map(|call| (call.invoked, object.part(&call.op)));
+        Keys::of_calls(&mut keys).ok_or_else(|| self.lacks_keys())
+    }
+
+    /// The refusal of `--key-by-key` for a history that can't be split.
+    pub fn lacks_keys(&self) -> JudgeError {
+        let reason = "`--key-by-key` needs a history in which each call has exactly one key";
+        self.files.error(faulty(0, reason)).into()
+    }
+
+    /// The keys that are checked together. If the user does not want that, a note says so.
+    fn groups<'a>(
+        &self,
+        parts: &'a [Part<'a>],
+        models: &[Selected],
+        read: &mut Read,
+    ) -> Groups<'a> {
+        let not_local = models.iter().filter_map(|selected| match selected.method {
+            Method::General(model) if !model.is_local() => Some(model.name),
+            _ => None,
+        });
+        let not_local = Vec::from_iter(not_local);
+        // Such a model never holds after the calls that lead to an initial state.
+        if parts.len() == 1 || not_local.is_empty() || read.is_primed {
+            return Groups::default();
+        }
+        if !self.request.key_by_key {
+            return Groups::of(parts);
+        }
+        read.notes.push(format!(
+            "Warning: `--key-by-key` leaves out {LEFT_OUT}. The keys together may violate these \
+             models, even if each key satisfies them: {}.",
+            not_local.join(", ")
+        ));
+        Groups::key_by_key()
+    }
+
     /// The models and measures of the request, as they apply to the history that was read.
     fn selection(&self, own: Option<&Invariant>) -> Selection {
         let is_timed = !self.request.options.assumptions.untimed;
@@ -243,16 +296,19 @@ impl Task<'_> {
         }
     }
 
-    /// Judges the history of each key by itself.
+    /// Judges a history that is split by key.
     fn judge_parts(
         &self,
         parts: &[Part<'_>],
         Selection { models, measures }: &Selection,
-        Read { notes, is_primed }: Read,
+        mut read: Read,
         edn: WriteEdn<'_>,
     ) -> Result<Judgement, JudgeError> {
+        let groups = self.groups(parts, models, &mut read);
+        let Read { notes, is_primed } = read;
         let plan = Plan {
             parts,
+            groups: &groups,
             models,
             is_primed,
             until: self.until,
@@ -271,7 +327,7 @@ impl Task<'_> {
             let heading = Some(schedule.judgement.in_a_line());
             if written != heading {
                 self.publish(&schedule.judgement);
-                self.write(parts, &schedule, edn)?;
+                self.write(parts, &groups, &schedule, edn)?;
                 written = heading;
             }
             let judgement = &mut schedule.judgement;
@@ -288,12 +344,13 @@ impl Task<'_> {
         Ok(schedule.judgement)
     }
 
-    /// Writes the requested outputs: those of the key that violates the weakest model, or else of
-    /// the first key.
+    /// Writes the requested outputs: those of the key or the group that violates the weakest model,
+    /// or else of the first key.
     fn write<'a>(
         &self,
-        parts: &[Part<'a>],
-        schedule: &Schedule<'a, '_>,
+        parts: &'a [Part<'a>],
+        groups: &Groups<'_>,
+        schedule: &Schedule<'a>,
         edn: WriteEdn<'_>,
     ) -> Result<(), JudgeError> {
         let judgement = &schedule.judgement;
@@ -308,7 +365,11 @@ impl Task<'_> {
         let partial = core.stuck.as_ref().map(|stuck| &stuck.partial[..]);
         let (shown, outputs) =
             ((core, order.or(partial).unwrap_or_default()), &self.request.options.outputs);
-        Ok(outputs.write_with_order(&judgement.file, calls, &judgement.in_a_line(), shown, edn)?)
+        let mut heading = judgement.in_a_line();
+        if groups.is_key_by_key {
+            heading += &format!(" (key by key, without {LEFT_OUT})");
+        }
+        Ok(outputs.write_with_order(&judgement.file, calls, &heading, shown, edn)?)
     }
 
     /// What is known before any model is judged.

@@ -12,6 +12,9 @@ use crate::transactions::{self, Judge, Keys};
 impl Task<'_> {
     /// Reads and judges a history of transactions.
     pub fn judge_transactions(&self, keys: Keys) -> Result<Judgement, JudgeError> {
+        if self.request.key_by_key {
+            return Err(self.lacks_keys());
+        }
         let (options, mut notes) = (&self.request.options, Vec::new());
         let models = transactions::report::named(&self.request.models);
         let models = models.map_err(|(name, hint)| JudgeError::UnknownModel(name, hint))?;

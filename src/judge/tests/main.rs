@@ -24,6 +24,7 @@ mod inference;
 mod intervals;
 mod invariants;
 mod isolation;
+mod keys;
 mod limits;
 mod litmus;
 mod memory;

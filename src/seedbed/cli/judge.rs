@@ -48,6 +48,7 @@ pub fn judge(options: &Judge) -> Status {
         Some(Arc::new(move || check_resources(memory, 0).map_err(|it| it.to_string())));
     request.bytes_max = Some(resident_bytes_max(memory));
     request.negative_balances = options.negative_balances;
+    request.key_by_key = options.key_by_key;
     request.transactions = transaction_options(options)?;
     request.rename.clone_from(&options.rename);
     request.skip.clone_from(&options.skip);
@@ -66,6 +67,9 @@ pub fn judge(options: &Judge) -> Status {
     if options.json {
         let mut report = json!(judgement);
         report["coverage"] = json!(coverage);
+        if options.key_by_key {
+            report["key_by_key"] = json!(true);
+        }
         if !options.full {
             long_values::in_json(&mut report);
         }

@@ -44,10 +44,14 @@ pub struct Judge {
     /// Leaves out the events of these operations, after `--rename`
     #[arg(long, value_name = "OPERATION", value_delimiter = ',', value_parser = operation)]
     pub skip: Vec<String>,
-    /// Whether each value is a pair of a key and the value, as jepsen.independent writes them; then
-    /// each key is judged by itself. By default it is detected
+    /// Whether each value is a pair of a key and the value, as jepsen.independent writes them. By
+    /// default it is detected
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     pub keys: Option<bool>,
+    /// Judges each key only by itself. For models such as `sequential` and `causal`, that leaves
+    /// out the order of each session's calls on different keys
+    #[arg(long)]
+    pub key_by_key: bool,
     /// The initial state, in EDN or JSON: a value for a register, a map for kv or a bank, a list
     /// for a queue, stack or set, a number for a counter, or the holder of a lock.
     /// docs/cli-judge.md has the forms for all objects
