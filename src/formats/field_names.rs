@@ -74,7 +74,7 @@ pub(super) fn purpose(name: &str) -> Option<Purpose> {
 }
 
 /// A name in lower case, without the marks between its words.
-fn letters(name: &str) -> String {
+pub(super) fn letters(name: &str) -> String {
     let letters = name.chars().filter(char::is_ascii_alphanumeric);
     letters.map(|letter| letter.to_ascii_lowercase()).collect()
 }
@@ -188,10 +188,37 @@ pub(super) fn says_unknown_outcome(status: &Form) -> bool {
         || word(status).is_some_and(|word| word == "eof" || word == "pending")
 }
 
-/// Whether an error says that the key is missing, which is a result of a read.
+/// The words for a missing key, and those that may precede or follow them in a status.
+const MISSING: [&str; 9] = [
+    "notfound",
+    "miss",
+    "missing",
+    "absent",
+    "doesnotexist",
+    "notexist",
+    "enoent",
+    "nonode",
+    "redisnil",
+];
+const AROUND_MISSING: [&str; 10] =
+    ["error", "err", "exception", "status", "404", "key", "cache", "item", "entry", "value"];
+
+/// Whether a status or an error says that the key is missing, which is a result of a read. In
+/// Jepsen, an error may be a list that begins with its kind.
 pub(super) fn says_missing(error: &Form) -> bool {
-    let is_plain = word(error).is_some_and(|word| ["notfound", "errnotfound"].contains(&&*word));
-    is_plain || has_any(error, &["nokey", "nosuchkey", "keynotfound", "keydoesnotexist"])
+    if let Form::Vector(parts) = error {
+        return parts.first().is_some_and(says_missing);
+    }
+    let Some(word) = word(error) else { return false };
+    let mut rest = word.as_str();
+    while let Some(shorter) =
+        AROUND_MISSING.iter().find_map(|part| rest.strip_prefix(part).or(rest.strip_suffix(part)))
+    {
+        rest = shorter;
+    }
+    MISSING.contains(&rest)
+        || word == "keyerror"
+        || has_any(error, &["nokey", "nosuchkey", "keynotfound", "keydoesnotexist"])
 }
 
 /// The most fields without a role that a message names. More are rather the keys of a map.

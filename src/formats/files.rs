@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Cursor, Read, stdin};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use flate2::bufread::MultiGzDecoder;
 use same_file::Handle;
@@ -374,6 +374,8 @@ pub struct Files {
     /// Each process, paired with each file that has events of it, if several files were read.
     homes: OnceLock<BTreeSet<(u32, usize)>>,
     advice: AdviceLog,
+    /// See [`Files::unclear_status`]. The parts of a history share it.
+    unclear_status: Arc<OnceLock<String>>,
 }
 
 impl Files {
@@ -392,7 +394,8 @@ impl Files {
     /// The history of some of the files.
     pub fn part(&self, sources: Vec<Source>) -> Result<Files, ImportError> {
         let part = Files::of_sources(sources, self.format, None)?;
-        Ok(Files { is_part: true, ..part.with(self.operations.clone()) })
+        let unclear_status = Arc::clone(&self.unclear_status);
+        Ok(Files { is_part: true, unclear_status, ..part.with(self.operations.clone()) })
     }
 
     /// Renames and skips these operations in all later readings.
@@ -444,6 +447,7 @@ impl Files {
             invented: OnceLock::new(),
             homes: OnceLock::new(),
             advice: AdviceLog::default(),
+            unclear_status: Arc::default(),
         })
     }
 
@@ -467,6 +471,7 @@ impl Files {
             invented: OnceLock::new(),
             homes,
             advice: AdviceLog::default(),
+            unclear_status: Arc::default(),
         }
     }
 
@@ -477,6 +482,19 @@ impl Files {
     /// Why the processes that were read are not the real clients, if that is so.
     pub fn invented_clients(&self) -> Option<&InventedClients> {
         self.invented.get()
+    }
+
+    /// Why no model may hold for the calls that were read, if one has a status that is not
+    /// understood and may stand for a result.
+    pub fn unclear_status(&self) -> Option<&str> {
+        self.unclear_status.get().map(String::as_str)
+    }
+
+    /// Keeps the first reason for [`Files::unclear_status`].
+    pub(super) fn note_unclear_status(&self, reason: Option<String>) {
+        if let Some(reason) = reason {
+            self.unclear_status.get_or_init(|| reason);
+        }
     }
 
     /// The size of all texts. That of a compressed file is an estimate.

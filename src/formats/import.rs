@@ -405,6 +405,7 @@ fn read_numbered<O: Import>(
     notes.extend(of_files);
     notes.extend(files.notes_on_unread());
     notes.extend(reader.notes());
+    files.note_unclear_status(reader.unclear_status.take());
     reader.finish().map_err(|fault| files.error(fault))
 }
 

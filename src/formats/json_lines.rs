@@ -17,6 +17,10 @@
 //! - A `put`, an `append` or a `write` with a key is an error if it has no `value`, also if it is
 //!   pending, but not if it has failed or is skipped. A `write` without a key then writes `nil`,
 //!   with a warning. A call on an element of a set needs a `value` as a `put` does.
+//! - A read or a `cas` of the type `fail` or `info` has found no key if a status, an error or its
+//!   `value` says so, as `not-found` does. So has a read of the type `ok` with such a field and no
+//!   value. No model holds if such a field only suggests a missing key, or if the status of such a
+//!   failure is not understood.
 //! - Each other field of a client's events is named once, except for errors and for Jepsen's
 //!   `debug`, `sub-via`, `poll-ms` and `abort?`.
 //! - A repeated field is an error. So is a field that looks like a misspelling of a missing

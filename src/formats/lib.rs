@@ -8,6 +8,7 @@ mod batches;
 #[doc(hidden)]
 pub mod checked_accounts;
 mod collections;
+mod cues;
 pub mod event;
 pub mod export;
 mod field_names;
@@ -28,6 +29,7 @@ mod log_fields;
 #[doc(hidden)]
 pub mod long_integers;
 mod memcached;
+mod not_found;
 #[doc(hidden)]
 pub mod operations;
 mod other_fields;

@@ -13,6 +13,7 @@ use super::edn::Form;
 use super::event::{Event, Kind, Process};
 use super::field_names::{self, ANSWERING, ATTEMPTS, Meaning, OBSERVING};
 use super::log_fields;
+use super::not_found::{self, Lookup};
 use super::operations::Values;
 use super::text::{Fault, faulty};
 use super::unread_fields::UnreadFields;
@@ -87,6 +88,8 @@ pub(super) struct OtherFields {
     /// Each note, with the place that caused it first.
     notes: BTreeMap<String, String>,
     unread: UnreadFields,
+    /// Why no model holds, if some status is not understood.
+    pub unclear_status: Option<String>,
 }
 
 impl OtherFields {
@@ -164,6 +167,9 @@ impl OtherFields {
             self.unread.take(&names, self.file, event.line, lacks_value(event));
         }
         fields.iter().for_each(|field| log_fields::take(event, &field.name, &field.value));
+        if not_found::ends_lookup(event) {
+            self.take_lookup(process, event, &fields);
+        }
         match event.kind {
             Kind::Invoke if fields.is_empty() => drop(self.invoked.remove(&process)),
             Kind::Invoke => drop(self.invoked.insert(process, fields)),
@@ -177,6 +183,31 @@ impl OtherFields {
                 }
             }
             Kind::Fail | Kind::Info => (),
+        }
+    }
+
+    /// Marks the end of a call if its statuses say that the key is missing.
+    fn take_lookup(&mut self, process: u32, event: &mut Event, fields: &[OtherField]) {
+        if fields.is_empty() && event.kind == Kind::Ok {
+            return;
+        }
+        let invoked = self.invoked.get(&process).map_or(&[][..], Vec::as_slice);
+        let own = fields.iter().filter(|field| !invoked.contains(field));
+        let own = Vec::from_iter(own.map(|field| (field.name.as_str(), &field.value)));
+        match not_found::lookup(event, &own) {
+            Some(Lookup::Missing(name)) => {
+                self.unread.explain(name);
+                let note = format!(
+                    "Calls whose `{name}` says that the key is missing have found nothing."
+                );
+                self.note(note, self.file, event.line);
+                not_found::mark(event);
+            }
+            Some(Lookup::Unclear(name, value)) if self.unclear_status.is_none() => {
+                let place = self.place(self.file, event.line);
+                self.unclear_status = Some(not_found::not_understood((name, value), &place));
+            }
+            _ => (),
         }
     }
 

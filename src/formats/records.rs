@@ -19,7 +19,13 @@
 //!   set, unless it repeats the argument.
 //! - A `cas` that returns its expected value has succeeded. One that returns its new value may have
 //!   found it, so its outcome is unknown.
-//! - A read with an error such as `ErrNoKey` found nothing.
+//! - A read with a status or an error such as `MISS`, `not found` or `ErrNoKey` found nothing. But
+//!   `MISS` beside a value is not understood, because a cache may have fetched that value. A read
+//!   with a status such as `HIT` has succeeded.
+//! - If an outcome is unknown only because a status is not understood, no model holds. Words for a
+//!   failure without a result are understood, such as `timeout`, `not leader` or 503. So is any
+//!   error of an update, and any value of a field that `--fields` names as `unknown`, unless it
+//!   says that something was not found.
 //! - A result that `--fields` declares as `missing` or `unknown` says nothing about other results.
 //!   A write that returns the `missing` one has returned nothing.
 //! - An `ok` of `--fields` that only states the success of attempts does not apply to other calls,
@@ -75,6 +81,7 @@ mod status;
 mod status_words;
 mod table;
 mod table_events;
+mod unclear;
 mod unconfirmed;
 
 use std::collections::BTreeMap;
@@ -352,6 +359,11 @@ impl<'a> Records<'a> {
         Ok(notes)
     }
 
+    /// After [`Records::finish`]: why no model holds, if some status is not understood.
+    pub fn unclear_status(&self) -> Option<String> {
+        self.calls.statuses.unclear.reason(&self.calls.all, &self.columns)
+    }
+
     /// The events of all records in their order, each with its file.
     pub fn into_events(self) -> (Clients, impl Iterator<Item = (usize, Event)> + use<>) {
         let Records { columns, mut calls } = self;
@@ -474,6 +486,7 @@ impl Calls<'_> {
         }
         unconfirmed.take(place, index, status, columns, row);
         unconfirmed.take_overruled(place, &statuses.overruled);
+        statuses.unclear.end_record(place);
         result
     }
 

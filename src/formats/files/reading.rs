@@ -159,6 +159,7 @@ impl Files {
             .resolve_omitted_values()
             .map_err(|(file, fault)| self.sources[file].error(fault))?;
         notes.extend(records.finish().map_err(|why| self.error(faulty(0, why)))?);
+        self.note_unclear_status(records.unclear_status());
         let (clients, events) = records.into_events();
         *self.names() = clients.names;
         if clients.are_renumbered {
@@ -236,6 +237,7 @@ impl Files {
         watch.other_fields.check_pending().map_err(|(file, it)| self.sources[file].error(it))?;
         notes.extend(unwanted.notes(AS_ASKED));
         notes.extend(watch.other_fields.notes());
+        self.note_unclear_status(watch.other_fields.unclear_status.take());
         notes.extend(watch.processes.notes());
         watch.processes.invented().into_iter().for_each(|it| _ = self.invented.set(it));
         if skipped_lines > 0 {

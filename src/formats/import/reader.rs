@@ -11,6 +11,7 @@ use crate::edn::{Form, emit_str};
 use crate::event::{Event, Kind, Process};
 use crate::field_names;
 use crate::files::Format;
+use crate::not_found;
 use crate::other_fields::is_late_value;
 use crate::processes::suggests_client;
 use crate::text::{Fault, faulty};
@@ -35,6 +36,8 @@ pub(super) struct Reader<'a, O: Import> {
     /// For each function that acquires, the first line on which it returns a positive number, which
     /// counts as a grant.
     granted: BTreeMap<String, usize>,
+    /// Why no model holds, if a key is missing and the object has no response for that.
+    pub unclear_status: Option<String>,
 }
 
 impl<'a, O: Import> Reader<'a, O> {
@@ -62,23 +65,55 @@ impl<'a, O: Import> Reader<'a, O> {
             last: 0,
             ignored: BTreeMap::new(),
             granted: BTreeMap::new(),
+            unclear_status: None,
         }
     }
 
-    pub fn take(&mut self, mut event: Event) -> Result<(), Fault> {
-        let Reader { calls, keys, reading, nil, .. } = self;
-        self.last = event.line;
-        let fault = |reason| faulty(self.last, reason);
-        self.times.take(&mut event);
-        if !O::HAS_KEYS && event.key.is_some() && keys.is_none() {
-            if !calls.is_empty() {
-                return Err(fault("other calls have no key, but this call has one".to_owned()));
+    /// Takes the key of an event, if each key is an instance of the object.
+    fn take_key(&mut self, event: &mut Event) -> Result<(), String> {
+        if !O::HAS_KEYS && event.key.is_some() && self.keys.is_none() {
+            if !self.calls.is_empty() {
+                return Err("other calls have no key, but this call has one".to_owned());
             }
-            *keys = Some(Keys { apart: true, ..Keys::default() });
+            self.keys = Some(Keys { apart: true, ..Keys::default() });
         }
-        if let Some(keys) = keys {
-            keys.take(&mut event).map_err(fault)?;
+        self.keys.as_mut().map_or(Ok(()), |keys| keys.take(event))
+    }
+
+    /// The response that an event stands for, if it says that the key of its call is missing.
+    fn response_of_miss(&mut self, event: &Event) -> Option<Event> {
+        let Process::Client(process) = event.process else { return None };
+        let mut response = not_found::response(event)?;
+        let op = &self.calls.open(process).ok()?.op;
+        // A `cas` that expects no value can't be refused for the lack of one.
+        if matches!(O::encoded(op, None).value.items().as_deref(), Some([Form::Nil, _])) {
+            return None;
         }
+        if let Some(keys) = &self.keys {
+            response.key = Some(keys.names[*keys.open.get(&process)? as usize].clone());
+        }
+        // A bank or a counter would take `nil` for an empty state, which the status does not claim.
+        if let Ok(Some(ret)) = O::ret(op, &response, NilReads::Value)
+            && O::encoded(op, Some(&ret)).value == response.value
+        {
+            return Some(response);
+        }
+        self.unclear_status.get_or_insert_with(|| not_found::without_response(event));
+        None
+    }
+
+    pub fn take(&mut self, mut event: Event) -> Result<(), Fault> {
+        let line = event.line;
+        let fault = |reason| faulty(line, reason);
+        self.last = line;
+        self.times.take(&mut event);
+        self.take_key(&mut event).map_err(fault)?;
+        let mut nil = self.nil;
+        if let Some(response) = self.response_of_miss(&event) {
+            event = response;
+            nil = NilReads::Value;
+        }
+        let Reader { calls, keys, reading, .. } = self;
         if event.kind == Kind::Ok && O::is_indefinite(&event) {
             event.kind = Kind::Info;
             event.value = Form::Nil;
@@ -87,7 +122,7 @@ impl<'a, O: Import> Reader<'a, O> {
             as_nil(absent, &mut event).map_err(fault)?;
         }
         let reads_nil = reading.nil_reads.is_some() && NilReads::concerns(&event);
-        let unknown = reads_nil && *nil == NilReads::Unknown;
+        let unknown = reads_nil && nil == NilReads::Unknown;
         if let Some(initial) = reading.initial.as_ref().filter(|_| reads_nil && !unknown)
             && event.kind == Kind::Ok
         {
@@ -113,7 +148,7 @@ impl<'a, O: Import> Reader<'a, O> {
                 lines.entry(event.function.clone()).or_insert(event.line);
             }
         }
-        record::<O>(calls, &event, *nil, unknown, self.unnumbered)
+        record::<O>(calls, &event, nil, unknown, self.unnumbered)
             .map_err(|reason| fault(explained(reason, &event, is_draining::<O>(calls, &event))))?;
         if let (Some(keys), Process::Client(process), Kind::Invoke) =
             (keys, event.process, event.kind)

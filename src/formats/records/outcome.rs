@@ -8,6 +8,7 @@ use super::scope::Class;
 use super::status::{Status, Statuses};
 use super::status_words::StatusWords;
 use super::unconfirmed::Unconfirmed;
+use crate::cues::Cue;
 use crate::edn::Form;
 use crate::field_names::{self, ANSWERING, ATTEMPTS, OBSERVING, Purpose, SILENT, truth};
 use crate::operations::Operations;
@@ -186,6 +187,9 @@ impl Ending<'_, '_> {
         let says_failure = field_names::says_failure(result) && !is_echo[0];
         if is_refused && (is_silent || answers) || says_failure && (is_silent || function == "cas")
         {
+            if let Some(cell) = row.cell(Role::Result).filter(|_| Cue::of(result) == Cue::Absence) {
+                self.statuses.unclear.take(cell, Cue::Absence);
+            }
             return self.unknown(&format!(
                 "the `result` or `ok` of a `{function}` reports a failure, so its outcome is \
                  treated as unknown. Omit the calls that definitely did not take effect."
@@ -291,6 +295,7 @@ impl Ending<'_, '_> {
             );
         }
         self.statuses.doubt(cell, self.row.line, true);
+        self.statuses.unclear.take(cell, Cue::of(result));
         None
     }
 
@@ -307,7 +312,11 @@ impl Ending<'_, '_> {
             self.statuses.doubt(cell, self.row.line, true);
             return None;
         }
-        self.unconfirmed.take_other_result(place, cell.column, field_names::is_zero(result));
+        let is_zero = field_names::is_zero(result);
+        if !is_zero {
+            self.statuses.unclear.take(cell, Cue::of(result));
+        }
+        self.unconfirmed.take_other_result(place, cell.column, is_zero);
         Some(Form::Nil)
     }
 

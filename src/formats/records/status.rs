@@ -1,7 +1,8 @@
 //! What the flags, statuses and errors of a record say about its call.
 //!
 //! A status is a success only if it is known to be one. Any other status makes the outcome unknown,
-//! which contradicts nothing, and a warning says how to declare its meaning.
+//! which contradicts nothing, and a warning says how to declare its meaning. If the status may
+//! stand for a result, no model holds without that declaration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,6 +12,8 @@ use super::proposals::{Cause, Detail};
 use super::roles::Role;
 use super::scope::{Class, Exemption, Scopes};
 use super::status_words::{is_null, says_found};
+use super::unclear::{self, UnclearStatuses};
+use crate::cues::Cue;
 use crate::edn::Form;
 use crate::field_names::{self, Meaning, Purpose, SILENT, truth};
 
@@ -48,6 +51,7 @@ pub(super) struct Statuses {
     pub has_void_result: bool,
     pub scopes: Scopes,
     pub exemptions: Vec<Exemption>,
+    pub unclear: UnclearStatuses,
 }
 
 impl Statuses {
@@ -146,10 +150,36 @@ impl Statuses {
                     None => continue,
                 },
             };
+            let said = self.weigh(column, (cell, row), class, (said, declared));
             note_use(&mut columns.all[cell.column], &cell.value, said, class);
             status = status.max(said);
         }
         status
+    }
+
+    /// Notes whether a cell may hide a result, given what it has `said` and the role that is
+    /// `declared` for its value. Returns what the cell says in the light of its row.
+    fn weigh(
+        &mut self,
+        column: &Column,
+        (cell, row): (&Cell, &Row),
+        class: Class,
+        (mut said, declared): (Status, Option<Role>),
+    ) -> Status {
+        if said == Status::Missing && declared.is_none() && is_miss_beside_value(cell, row) {
+            said = self.doubt(cell, row.line, false);
+        }
+        let is_doubted = said == Status::Unknown
+            || said == Status::Refused && class == Class::Reads
+            || self.overruled.contains(&cell.column);
+        if is_doubted && declared.is_some() {
+            self.unclear.take(cell, Cue::Declared);
+        } else if is_doubted {
+            self.unclear.take(cell, unclear::cue_of(column, cell, row, class));
+        } else if said == Status::Missing && !row.has(Role::Exists, cell.column) {
+            self.unclear.has_missing_key = true;
+        }
+        said
     }
 
     /// What a field without a role says, if it is about the outcome.
@@ -198,6 +228,8 @@ impl Statuses {
             Status::Succeeded
         } else if observes && field_names::says_missing(&cell.value) {
             Status::Missing
+        } else if observes && says_found(&cell.value) && Cue::of(&cell.value) == Cue::Unclear {
+            Status::Succeeded
         } else {
             self.doubt(cell, line, false)
         }
@@ -273,6 +305,18 @@ impl Statuses {
         }
         advice
     }
+}
+
+/// Whether a read reports a miss of a cache, and also has a value, which the cache may have fetched.
+fn is_miss_beside_value(cell: &Cell, row: &Row) -> bool {
+    let is_value = |other: &Cell| {
+        other.column != cell.column
+            && matches!(other.value, Form::String(_) | Form::Integer(_))
+            && !field_names::is_zero(&other.value)
+            && !is_null(&other.value)
+    };
+    field_names::letters(&cell.value.name()).ends_with("miss")
+        && [Role::Result, Role::Value].into_iter().filter_map(|role| row.cell(role)).any(is_value)
 }
 
 /// Whether a cell reports a failure, and does not only repeat the argument or the result.

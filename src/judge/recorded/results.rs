@@ -37,6 +37,27 @@ pub(super) fn profile(judgement: &Judgement) -> Profile {
     Profile::with_implications(&found.collect::<Vec<_>>(), &implies, numbers.collect())
 }
 
+/// Makes each verdict *holds* unknown, and each staleness only a lower bound, because the history
+/// may lack results for a `reason`. Violations stay, since more results can't undo them.
+pub(super) fn withhold_passes(judgement: &mut Judgement, reason: &str) {
+    for result in &mut judgement.models {
+        if matches!(result.verdict, Verdict::Holds(_)) {
+            result.verdict = Verdict::unknown(reason);
+        }
+    }
+    for result in &mut judgement.numbers {
+        if let Amount::Exactly { number: at_least, .. } | Amount::Unknown { at_least, .. } =
+            result.amount
+        {
+            result.amount = Amount::Unknown { at_least, at_most: None, why: reason.to_owned() };
+        }
+    }
+    judgement.order = None;
+    if judgement.profile.is_some() {
+        judgement.profile = Some(profile(judgement));
+    }
+}
+
 /// Why the verdict *holds* of a general model or a measure says nothing about any key of a history,
 /// if that is so. The reason is that of the first part.
 pub(super) fn vacuity(parts: &[Part<'_>], model: Option<&Model>) -> Option<Vacuous> {

@@ -3,8 +3,9 @@
 //! Only the reading depends on the object's types. After each model, the results so far are
 //! published to the watching thread.
 
+use std::borrow::Cow;
 use std::io::{self, Write};
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Instant;
 
 use seedbed_checkers::invariant::definition::{Check, Checked, Invariant};
@@ -33,7 +34,7 @@ use super::hints::{Hint, hints};
 use super::initial::{Initial, initial_values, missing_value};
 use super::part::Part;
 use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
-use super::results::{excerpt, measured, out_of_time, profile};
+use super::results::{excerpt, measured, out_of_time, profile, withhold_passes};
 use super::schedule::{Plan, Schedule};
 use super::selection::{Method, Selected, Selection, check_names};
 
@@ -45,6 +46,8 @@ pub(super) struct Task<'a> {
     pub until: Option<Instant>,
     pub known: &'a Mutex<Option<Judgement>>,
     pub coverage: &'a Mutex<Vec<Coverage>>,
+    /// Why no model may hold, once the files are read and have a status that is not understood.
+    pub unclear_status: &'a OnceLock<String>,
 }
 
 /// Runs one of an object's own checks on the history of a key.
@@ -353,7 +356,7 @@ impl Task<'_> {
         schedule: &Schedule<'a>,
         edn: WriteEdn<'_>,
     ) -> Result<(), JudgeError> {
-        let judgement = &schedule.judgement;
+        let judgement = &self.as_reported(&schedule.judgement);
         let none = Core::default();
         let (core, calls) = schedule.weakest_violation().unwrap_or((&none, &parts[0].calls[0]));
         let excerpt = excerpt(core);
@@ -416,8 +419,20 @@ impl Task<'_> {
         *self.coverage.lock().expect("nobody panics with the lock") = coverage;
     }
 
+    /// A judgement with the verdicts that the user will get, for the output files.
+    pub fn as_reported<'a>(&self, judgement: &'a Judgement) -> Cow<'a, Judgement> {
+        let mut judgement = Cow::Borrowed(judgement);
+        if let Some(reason) = self.files.unclear_status() {
+            withhold_passes(judgement.to_mut(), reason);
+        }
+        judgement
+    }
+
     /// Shares what is known so far with whoever waits for it.
     pub fn publish(&self, judgement: &Judgement) {
+        if let Some(reason) = self.files.unclear_status() {
+            self.unclear_status.get_or_init(|| reason.to_owned());
+        }
         if self.until.is_some() || self.request.limits_memory() {
             *self.known.lock().expect("nobody panics with the lock") = Some(judgement.clone());
         }

@@ -40,7 +40,7 @@ impl Task<'_> {
         }
         self.publish(&judgement);
         self.publish_coverage(history.coverage(&judgement));
-        history.write(&options.outputs, &judgement, &violations)?;
+        history.write(&options.outputs, &self.as_reported(&judgement), &violations)?;
         transactions::report::count_anomalies(judge, &mut judgement);
         Ok(judgement)
     }

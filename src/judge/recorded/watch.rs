@@ -7,14 +7,14 @@
 use std::panic::resume_unwind;
 use std::path::Path;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use seedbed_support::limit;
 use seedbed_support::memory_limit::{self, MemoryLimit, NO_MEMORY};
 
 use super::request::{JudgeError, Request, UNLIMITED, Unjudged};
-use super::results::profile;
+use super::results::{profile, withhold_passes};
 use super::task::Task;
 use crate::coverage::Coverage;
 use crate::history::files::{Files, ImportError, standard_input};
@@ -70,6 +70,8 @@ pub(super) fn watched(
     let (own, name, shared) = (request.clone(), name.to_owned(), Arc::clone(&known));
     let coverage = Arc::new(Mutex::new(Vec::new()));
     let counted = Arc::clone(&coverage);
+    let unclear_status = Arc::new(OnceLock::new());
+    let noted = Arc::clone(&unclear_status);
     let finished = watcher.run(until, move || {
         let files = opened.map_or_else(|| open(&own), Ok)?;
         let files = files.with(Operations {
@@ -78,10 +80,16 @@ pub(super) fn watched(
             has_tokens: name.contains("fenced"),
             values: super::objects::values_of(&name),
         });
-        whole(
-            &Task { request: &own, files, name: &name, until, known: &shared, coverage: &counted },
-            judge,
-        )
+        let task = Task {
+            request: &own,
+            files,
+            name: &name,
+            until,
+            known: &shared,
+            coverage: &counted,
+            unclear_status: &noted,
+        };
+        whole(&task, judge)
     });
     let judgement = match finished {
         Some(judged) => judged?,
@@ -90,8 +98,14 @@ pub(super) fn watched(
             watcher.abandoned(known.ok_or_else(|| watcher.unread())?)
         }
     };
+    // No further time or steps would help with a status, so the advice on those comes first.
+    let mut judgement = watcher.advised(judgement, until);
+    if let Some(reason) = unclear_status.get() {
+        withhold_passes(&mut judgement, reason);
+        return Ok((judgement, Vec::new()));
+    }
     let coverage = coverage.lock().expect("nobody panics with the lock").clone();
-    Ok((watcher.advised(judgement, until), coverage))
+    Ok((judgement, coverage))
 }
 
 fn open(request: &Request) -> Result<Files, JudgeError> {

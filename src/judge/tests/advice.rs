@@ -84,7 +84,7 @@ fn advice_on_a_flag_keeps_its_meaning() {
             let first = format!("'op':'cas','from':5,'to':6,'{name}':{yes}");
             let second = format!("'op':'cas','from':{from},'to':7,'{name}':{no}");
             let swaps = records(&[WRITE, &first, &second, "'op':'read','result':6"]);
-            swaps.assert_says("cas-register", &[": holds", "!unknown="]);
+            swaps.assert_says("cas-register", &[": unknown", "!unknown="]);
             advised(swaps, "cas-register", &format!("ok={name}"))
                 .assert_says("cas-register", &[verdict, "!Warning"]);
         }
@@ -94,7 +94,7 @@ fn advice_on_a_flag_keeps_its_meaning() {
 #[test]
 fn zero_grants_no_lock() {
     let lock = || records(&["'op':'acquire','result':1", "'op':'acquire','result':0"]);
-    lock().assert_says("mutex", &[": holds"]);
+    lock().assert_says("mutex", &[": unknown"]);
     advised(lock(), "mutex", "ok=result").assert_says("mutex", &[": holds", "!Warning"]);
     let tokens = records(&["'op':'acquire','result':0", "'op':'acquire','result':1"]);
     tokens.assert_says("fenced-mutex", &[": violated", "!Warning"]);
@@ -106,9 +106,11 @@ fn zero_grants_no_lock() {
 
 #[test]
 fn an_unknown_status_is_no_success() {
-    for (fine, status, value) in
-        [("200", "404", "404"), ("'ok'", "'not leader'", "not_leader"), ("'OK'", "0", "0")]
-    {
+    for (fine, status, value, undeclared) in [
+        ("200", "404", "404", ": unknown"),
+        ("'ok'", "'not leader'", "not_leader", ": holds"),
+        ("'OK'", "0", "0", ": unknown"),
+    ] {
         let history = || {
             let found = format!("{GET},'result':'a','status':{fine}");
             records(&[
@@ -117,7 +119,7 @@ fn an_unknown_status_is_no_success() {
                 &format!("{GET},'status':{status}"),
             ])
         };
-        history().assert_says("kv", &[": holds", "Warning"]);
+        history().assert_says("kv", &[undeclared, "Warning"]);
         for (role, verdict) in
             [("unknown", ": holds"), ("missing", ": violated"), ("ok", ": violated")]
         {
@@ -253,7 +255,7 @@ fn a_response_that_denies_an_attempt_is_no_success() {
     for denial in ["'False'", "0"] {
         let second = format!("'op':'acquire','ok':true,'result':{denial}");
         records(&["'op':'acquire','ok':true", &second])
-            .assert_says("mutex", &[": holds", "Warning"]);
+            .assert_says("mutex", &[": unknown", "Warning"]);
     }
 }
 

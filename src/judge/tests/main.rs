@@ -28,6 +28,7 @@ mod keys;
 mod limits;
 mod litmus;
 mod memory;
+mod misses;
 mod object;
 mod operations;
 mod oracle;

@@ -53,11 +53,12 @@ fn a_field_for_unknown_outcomes_makes_no_status_a_success() {
 
 #[test]
 fn a_cas_that_returns_its_new_value_may_have_found_it() {
-    for new in [1, 2] {
+    // The result 1 may also be a flag.
+    for (new, verdict) in [(1, ": unknown"), (2, ": holds")] {
         let (write, read) = (format!("write,,,{new},"), format!("read,,,,{new}"));
         for cas in [format!("cas,5,{new},,{new}"), format!("cas,5,,{new},{new}")] {
             table("", &[&write, &cas, &read])
-                .assert_says("cas-register", &[": holds", "treated as unknown"]);
+                .assert_says("cas-register", &[verdict, "treated as unknown"]);
         }
     }
     for cas in ["cas,5,2,,5,", "cas,5,2,,2,true", "cas,,,\"[5,2]\",\"[5,2]\","] {

@@ -2,7 +2,7 @@
 //!
 //! Each piece of advice is followed. Then one of those readings is chosen, each piece of its advice
 //! is followed, and so on. No reading may hold. There is one exception: if the violation rests on a
-//! status that the reader does not know, such as 404, the history may hold while there is still
+//! field that the reader does not know, such as `won`, the history may hold while there is still
 //! advice to follow.
 
 mod calls;

@@ -218,12 +218,8 @@ impl Recorder {
         }
     }
 
-    /// Whether the reader may need advice to know the outcome of a call.
+    /// Whether the outcome of a call is in a field to which only advice gives a role.
     pub fn obscures(&self, call: &Call) -> bool {
-        match call {
-            Call::Get { found: None } => self.missing.0 == "status",
-            Call::Cas { .. } => self.swap.0 != "result" || !self.swap.1[0].is_boolean(),
-            _ => false,
-        }
+        matches!(call, Call::Cas { .. }) && self.swap.0 != "result"
     }
 }
