@@ -561,3 +561,15 @@ fn stress_finds_a_flaky_command_and_prints_its_replay() {
     let replay = Command::new("sh").args(["-c", line]).current_dir(&folder).output().unwrap();
     assert!(String::from_utf8_lossy(&replay.stdout).contains("REPRODUCED"), "{replay:?}");
 }
+
+#[test]
+fn a_judgement_key_by_key_says_so_in_json() {
+    let file = crate::common::root().join("examples/histories/kv.jsonl");
+    let file = file.to_str().expect("it is text");
+    let args = ["judge", file, "--object", "kv", "--model", "causal", "--json"];
+    let (status, together) = json(&args);
+    assert_eq!((status, together.get("key_by_key")), (1, None));
+    let (status, apart) = json(&[&args[..], &["--key-by-key"]].concat());
+    assert_eq!((status, &apart["key_by_key"]), (0, &Value::Bool(true)));
+    assert!(apart["notes"].to_string().contains("leaves out the order"), "{apart}");
+}

@@ -41,6 +41,22 @@ fn keyed(calls: &str, models: &str) -> Recording {
     recording(&events(calls)).models(models)
 }
 
+/// The events of [`FLAG`], where the write of the flag is a release, and its read an acquire.
+fn labelled_flag() -> Vec<Value> {
+    let mut events = events(FLAG);
+    for (line, kind) in [(2, "release"), (4, "acquire")] {
+        events[line]["sync"] = json!({"kind": kind, "object": "l", "grant": 0});
+    }
+    events
+}
+
+/// A history in which the lock `l` guards the key `data`.
+fn guarded(events: &[Value]) -> Recording {
+    let mut history = recording(events);
+    history.request.options.assumptions.guards.insert("data".into(), "l".into());
+    history
+}
+
 fn key_by_key(mut recording: Recording) -> Recording {
     recording.request.key_by_key = true;
     recording
@@ -56,7 +72,7 @@ fn a_flag_without_its_data_violates_the_models_that_are_not_local() {
             assert_eq!(lines, [1, 3, 5, 7].map(Some), "{judged}");
         }
         keyed(FLAG, "cache").assert_says(object, &["cache: holds"]);
-        keyed(FLAG, "all").assert_says(object, &["violated:\n  monotonic-writes", "!Hint"]);
+        keyed(FLAG, "all").assert_says(object, &["\n  monotonic-writes: ", "then missed", "!Hint"]);
     }
     keyed(FLAG, "pram").assert_says(
         "register",
@@ -124,14 +140,10 @@ fn a_core_has_only_the_keys_that_contradict_each_other() {
 
 #[test]
 fn a_lock_on_one_key_orders_the_calls_on_another() {
-    let mut events = events(FLAG);
-    for (line, kind) in [(2, "release"), (4, "acquire")] {
-        events[line]["sync"] = json!({"kind": kind, "object": "l", "grant": 0});
-    }
     for model in ["weak-ordering", "release-sc", "release-pc", "lazy-release", "entry"] {
-        let mut history = recording(&events).models(model);
-        history.request.options.assumptions.guards.insert("data".into(), "l".into());
-        history.assert_says("register", &[": violated", "releasing write", "acquiring read"]);
+        guarded(&labelled_flag())
+            .models(model)
+            .assert_says("register", &[": violated", "releasing write", "acquiring read"]);
     }
 }
 
@@ -151,7 +163,7 @@ fn each_key_has_its_own_initial_value() {
         keyed(&history, "pram").initial("unknown")
     };
     open(1).assert_says("register", &[": violated", "Every initial value"]);
-    open(6).assert_says("register", &[": unknown", "combinations of initial values"]);
+    open(7).assert_says("register", &[": unknown", "combinations of initial values"]);
 }
 
 #[test]
@@ -195,32 +207,49 @@ fn the_page_shows_the_keys_of_a_violation_and_what_is_left_out() {
     assert!(page(key_by_key(keyed(FLAG, "causal"))).contains("holds (key by key, without"));
 }
 
-/// A few reads and writes on three keys. Each read returns the initial value or any write of its
-/// key, even a later one. With `has_swaps`, some writes are a `cas` instead.
+/// A few calls of three processes on two or three keys. A read mostly returns a value that is no
+/// older than the last one that its process has seen of that key, so most keys are right by
+/// themselves. With `has_swaps`, some writes are a `cas` instead.
 fn random_events(rng: &mut TestRng, has_swaps: bool) -> Vec<Value> {
-    let keys = 2 + rng.below(2);
-    let plan = Vec::from_iter((0..5 + rng.below(4)).map(|_| (rng.below(keys), rng.percent(50))));
-    let is_labelled = rng.percent(40);
+    let keys = &["flag", "data", "other"][..2 + rng.below(2)];
+    let is_labelled = !has_swaps && rng.percent(40);
+    // The values of a key count from 1, and 0 stands for the initial one.
+    let value = |version: usize| json!((version > 0).then_some(version));
+    let mut latest = [0; 3];
+    let mut seen = [[0; 3]; 3];
     let mut events = Vec::new();
-    for (index, &(key, writes)) in plan.iter().enumerate() {
-        let others = (0..plan.len()).filter(|other| *other != index && plan[*other] == (key, true));
-        let values = Vec::from_iter(others.map(|other| json!(other)).chain([Value::Null]));
-        let seen = values[rng.below(values.len())].clone();
-        let (function, value) = match writes {
-            true if has_swaps && rng.percent(40) => ("cas", json!([seen, index])),
-            true => ("write", json!(index)),
-            false => ("read", seen),
+    for _ in 0..8 + rng.below(6) {
+        let process = rng.below(3);
+        let key = rng.below(keys.len());
+        let writes = rng.percent([80, 20, 20][process]);
+        let seen = &mut seen[process][key];
+        let (function, argument) = if writes {
+            latest[key] += 1;
+            *seen = latest[key];
+            match has_swaps && rng.percent(40) {
+                true => ("cas", json!([value(*seen - 1), *seen])),
+                false => ("write", value(*seen)),
+            }
+        } else {
+            if rng.percent(if key == 0 { 80 } else { 20 }) {
+                *seen = latest[key];
+            }
+            ("read", value(if rng.percent(4) { rng.below(latest[key] + 2) } else { *seen }))
         };
-        let mut both = call(rng.below(2), function, &json!(key), &value);
-        if is_labelled && !has_swaps && key == 0 {
+        let mut both = call(process, function, &json!(keys[key]), &argument);
+        if is_labelled && key == 0 {
             let kind = if writes { "release" } else { "acquire" };
             both[0]["sync"] = json!({"kind": kind, "object": "l", "grant": 0});
         }
         events.extend(both);
     }
-    events.push(json!({"process": "nemesis", "type": "info", "f": "quiescence"}));
-    events.extend(call(2, "read", &json!(0), &json!(plan.iter().rposition(|it| *it == (0, true)))));
+    events.push(quiescence());
+    events.extend(call(2, "read", &json!("flag"), &value(latest[0])));
     events
+}
+
+fn quiescence() -> Value {
+    json!({"process": "nemesis", "type": "info", "f": "quiescence"})
 }
 
 fn violated(judgement: &Judgement) -> Vec<&'static str> {
@@ -229,34 +258,54 @@ fn violated(judgement: &Judgement) -> Vec<&'static str> {
     violated.map(|result| result.model).collect()
 }
 
-/// `kv` has all keys in one object, and other tests compare its verdicts with brute force.
-fn compare_with_kv(histories: usize) -> BTreeSet<&'static str> {
-    let mut need_all_keys = BTreeSet::new();
-    for seed in 0..cases(histories) as u64 {
-        let has_swaps = seed % 4 == 0;
-        let events = random_events(&mut TestRng::new(seed), has_swaps);
-        let names = Vec::from_iter(models().iter().map(|model| model.name)).join(",");
-        let mut history = recording(&events).models(if has_swaps { "sequential" } else { &names });
-        history.request.options.assumptions.guards.insert("1".into(), "l".into());
-        let (whole, together) = (history.judged("kv"), history.judged("cas-register"));
-        for (expected, found) in whole.models.iter().zip(&together.models) {
-            assert_eq!(found.verdict.word(), expected.verdict.word(), "seed {seed}: {found:?}");
-        }
-        let apart = violated(&key_by_key(history).judged("cas-register"));
-        need_all_keys.extend(violated(&whole).into_iter().filter(|model| !apart.contains(model)));
+/// Compares the verdicts for keyed registers with those of `kv`, which has all keys in one object,
+/// and which other tests compare with brute force. Returns the models that only the keys together
+/// violate.
+fn compare_with_kv(events: &[Value], models: &str) -> Vec<&'static str> {
+    let history = guarded(events).models(models);
+    let whole = history.judged("kv");
+    let together = history.judged("cas-register");
+    for (expected, found) in whole.models.iter().zip(&together.models) {
+        assert_eq!(found.verdict.word(), expected.verdict.word(), "{found:?} of {events:?}");
     }
-    assert!(need_all_keys.iter().all(|name| !model_named(name).unwrap().is_local()));
-    need_all_keys
+    let apart = violated(&key_by_key(history).judged("cas-register"));
+    violated(&whole).into_iter().filter(|model| !apart.contains(model)).collect()
+}
+
+#[test]
+fn exactly_the_models_that_are_not_local_need_all_keys() {
+    let relayed = events("0 write 1 1; 1 read 1 1; 1 write 2 1; 2 read 2 1; 2 read 1 null");
+    let mut cyclic = events("0 read 1 1; 0 write 2 1; 1 read 2 1; 1 write 1 1");
+    cyclic.push(quiescence());
+    cyclic.extend(events("0 read 1 1"));
+    let histories = [labelled_flag(), relayed, cyclic];
+    let found = histories.iter().flat_map(|events| compare_with_kv(events, "all"));
+    let not_local = models().iter().filter(|model| !model.is_local());
+    assert_eq!(BTreeSet::from_iter(found), not_local.map(|model| model.name).collect());
+}
+
+fn compare_random_histories(histories: usize) {
+    let mut need_all_keys = 0;
+    for seed in 0..cases(histories) {
+        let has_swaps = seed % 3 == 0;
+        let events = random_events(&mut TestRng::new(seed as u64), has_swaps);
+        let alone = models()[seed % models().len()].name;
+        for models in if has_swaps { vec!["sequential"] } else { vec!["all", alone] } {
+            let found = compare_with_kv(&events, models);
+            assert!(found.iter().all(|name| !model_named(name).unwrap().is_local()), "{events:?}");
+            need_all_keys += usize::from(!found.is_empty());
+        }
+    }
+    assert!(need_all_keys > histories / 20, "only {need_all_keys} histories need all keys");
 }
 
 #[test]
 fn keyed_registers_have_the_verdicts_of_kv() {
-    assert!(compare_with_kv(100).contains("sequential"));
+    compare_random_histories(60);
 }
 
 #[test]
 #[ignore = "slow"]
-fn exactly_the_models_that_are_not_local_need_all_keys() {
-    let not_local = models().iter().filter(|model| !model.is_local());
-    assert_eq!(compare_with_kv(4_000), not_local.map(|model| model.name).collect());
+fn many_keyed_registers_have_the_verdicts_of_kv() {
+    compare_random_histories(1_500);
 }
