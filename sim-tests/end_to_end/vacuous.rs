@@ -4,8 +4,10 @@ use seedbed::check::CheckOptions;
 use seedbed::judge::object::Register;
 use seedbed::judge::{BUDGET, judge_file};
 use seedbed::prelude::*;
-use seedbed::scenario::AnyScenario;
-use seedbed::testing::{Report, Verdict};
+use seedbed::run::{Agreement, Runner};
+use seedbed::scenario::{AnyScenario, Assumption, Property};
+use seedbed::simulate::SimulateOptions;
+use seedbed::testing::{Report, TestOptions, Verdict};
 use seedbed::world::HistoryForm;
 
 use super::words;
@@ -87,13 +89,46 @@ fn seeds_that_show_nothing_are_vacuous() {
     );
 }
 
+#[test]
+#[cfg_attr(not(madsim), ignore = "needs madsim")]
+fn a_run_on_madsim_that_tests_no_property_is_vacuous() {
+    let never = |_: &System<'_, Toy>| false;
+    let on_madsim = |scenario: Scenario<Toy>| {
+        TestOptions::new().runner(Runner::Madsim).fixed_seeds([0]).simulate(scenario)
+    };
+    let why = "no property is tested, because madsim tests no liveness; use `check` for \"never\"";
+    for scenario in [
+        toys(quiet(1), idle, answers).eventually("never", never),
+        calling().eventually("never", never),
+        calling().eventually_always("never", never),
+        calling().leads_to("never", |_| true, never),
+        calling().property(Property::infinitely_often("never", "a mark")),
+        calling().property(Property::always_reachable("never", "a mark")),
+        calling().crashes(1).eventually("never", never).assumes("never", &[Assumption::NoCrash]),
+    ] {
+        assert_eq!(on_madsim(scenario.clone()).verdict, Verdict::Vacuous(why.to_owned()));
+        // The command line prints this report, and exits with 3 if it is undecided.
+        let scenario = AnyScenario::from(scenario);
+        let (settings, seeds) = (scenario.large_settings(), SimulateOptions::of(0..2));
+        let report = scenario.run_seeds(&settings, Runner::Madsim, &seeds).expect("it runs");
+        assert_eq!(report.agreement, Agreement::Undecided);
+        assert_eq!(serde_json::json!(report)["vacuous"], why);
+    }
+    for tested in [calling().always("safe", |_| true), calling().calls_return()] {
+        let report = on_madsim(tested.eventually("never", never));
+        report.assert_holds();
+        assert!(report.to_string().contains("\"never\" is not checked on madsim"), "{report}");
+    }
+    on_madsim(calling()).assert_holds();
+}
+
 /// A call that is answered at once is open in no state, and has returned all the same.
 #[test]
 fn calls_that_are_answered_at_once_return() {
     calling().calls_return().check().assert_holds();
     let silent = calling().workload(|_| None::<(NodeId, u8)>).calls_return();
     is_vacuous(
-        &silent.property(seedbed::scenario::Property::each_node("it is there", |_| true)).check(),
+        &silent.property(Property::each_node("it is there", |_| true)).check(),
         "toy is vacuous: no state triggers \"every call returns\": \
          1 state (nodes=1 clients=1 calls=1)",
     );

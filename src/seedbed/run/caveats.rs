@@ -56,7 +56,7 @@ pub(super) fn livelocks_in_seeds(instance: &Instance, properties: &[&str]) -> Op
 }
 
 /// Whether a client may ever make a call. A scenario without a workload still has clients.
-fn has_calls(instance: &Instance) -> bool {
+pub(super) fn has_calls(instance: &Instance) -> bool {
     let system = System::new(Arc::new(instance.clone()), instance.machine());
     let may_call = |client| system.next_node(client).is_some() || system.workload_chooses(client);
     instance.has_final_phase() || (0..system.clients.len()).any(may_call)

@@ -20,7 +20,8 @@ use super::runner::Runner;
 use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
 use super::vacuity::{
     after_the_last_event, clocks_in_vain_in_runs, disabled, idle_partitions, little_happened,
-    look_at_clocks, missing_faults, one_schedule_for_persistence, one_schedule_of_seeds, vacuous,
+    look_at_clocks, missing_faults, nothing_tested_on_madsim, one_schedule_for_persistence,
+    one_schedule_of_seeds, vacuous,
 };
 use super::{Unsupported, fine_grained};
 
@@ -241,7 +242,11 @@ fn reported(
 ) -> SimulationReport {
     let (vacuous, not_shown, notes) = match found.failures[..] {
         [] => {
-            let vacuous = vacuous(instance, &found);
+            let untested = match runner {
+                Runner::Fast => None,
+                Runner::Madsim => nothing_tested_on_madsim(instance),
+            };
+            let vacuous = untested.or_else(|| vacuous(instance, &found));
             let mut notes = little_happened(instance, &found);
             notes.extend(found.skipped.iter().map(Skipped::to_string));
             notes.extend(disabled(instance));

@@ -10,9 +10,12 @@ use crate::check::SearchEvidence;
 use crate::protocol::files::POWER_LOSS;
 use crate::simulate::{self, Simulation};
 use crate::world::{
-    Budget, Budgets, ClockUse, Exclusion, FINAL_CALLS, Instance, Kind, Liveness, Partition,
-    PartitionKind, Settings, Skip, World, refine,
+    Budget, Budgets, CALLS_RETURN, ClockUse, Exclusion, FINAL_CALLS, Instance, Kind, Liveness,
+    Partition, PartitionKind, Settings, Skip, World, refine,
 };
+
+use super::caveats::has_calls;
+use super::checked_properties::quoted;
 
 /// With fewer events on average, a run has only its start and one step.
 const EVENTS_EXPECTED: u64 = 3;
@@ -87,6 +90,32 @@ pub(super) fn only_conditional(instance: &Instance) -> Option<String> {
         format!(
             "no property is left after an excluded fault, since \"{property}\" assumes \
              {assumption}: add one that holds with such faults, or leave them out"
+        )
+    })
+}
+
+/// The reason for a vacuous pass on madsim, which tests no liveness except that calls return.
+pub(super) fn nothing_tested_on_madsim(instance: &Instance) -> Option<String> {
+    let conditional = instance.conditional().map(|(conditional, _)| &**conditional);
+    let mut untested = Vec::new();
+    for instance in [instance].into_iter().chain(conditional) {
+        for (_, property) in instance.enabled_properties() {
+            let is_tested = match property.kind {
+                Kind::Liveness(_) => property.name == CALLS_RETURN && has_calls(instance),
+                _ => true,
+            };
+            if is_tested {
+                return None;
+            }
+            if !untested.contains(&property.name) {
+                untested.push(property.name);
+            }
+        }
+    }
+    (!untested.is_empty()).then(|| {
+        format!(
+            "no property is tested, because madsim tests no liveness; use `check` for {}",
+            quoted(&untested)
         )
     })
 }

@@ -11,7 +11,7 @@ use crate::run::{self, Novelty, Runner, SimulationReport, Unsupported};
 use crate::scenario::AnyScenario;
 use crate::simulate::{Campaign, Effort, Scheduler, Statistics, WorldSize};
 use crate::trace::Trace;
-use crate::world::Settings;
+use crate::world::{CALLS_RETURN, Settings};
 
 use super::report::{Report, Source, Verdict};
 use super::requested;
@@ -123,6 +123,10 @@ fn simulated(
     }
     report.verdict = check::Verdict::from(found.verdict(report.expect)).into();
     report.notes = found.notes;
+    if found.runner == Runner::Madsim && report.verdict == Verdict::Holds {
+        let untested = found.liveness.iter().filter(|name| **name != CALLS_RETURN);
+        report.notes.extend(untested.map(|name| format!("\"{name}\" is not checked on madsim")));
+    }
     report.properties = found.properties;
     let (Verdict::Violated(_), Some(failure)) = (&report.verdict, found.violations.first()) else {
         // No property has been checked on a log that is no path of the model.
