@@ -10,11 +10,11 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use models_parts::worlds;
-use seedbed::judge::Verdict;
 use seedbed::judge::history::{Sync, SyncKind};
 use seedbed::judge::object::Kv;
+use seedbed::judge::{Core, Verdict};
 use seedbed::prelude::*;
-use seedbed::scenario::{Client, Property, Record};
+use seedbed::scenario::{Client, Entry, Property, Record};
 use seedbed::{Shown, show};
 
 use super::variables::{self, Called, Data, Var};
@@ -186,18 +186,78 @@ pub const RACE_FREE: &str = "sequential without races";
 /// with the locks and barriers.
 ///
 /// Locks and barriers order all conflicting accesses in real time, so the property uses the
-/// linearizability checker.
+/// linearizability checker. Its reason also names the calls that order the accesses.
 pub fn race_free<P: Memory>() -> Property<P> {
     let Property::History(_, form, judge) = Property::<P>::linearizable(Kv, as_access) else {
         unreachable!("it judges histories")
     };
-    let judge = move |record: &Record<'_, P>| match race(&Vec::from_iter(
-        record.entries().map(|it| (it.node, *it.op)),
-    )) {
-        Some(race) => Verdict::NotApplicable(format!("not applicable: {race}")),
-        None => judge(record),
+    let judge = move |record: &Record<'_, P>| {
+        if let Some(race) = race(&Vec::from_iter(record.entries().map(|it| (it.node, *it.op)))) {
+            return Verdict::NotApplicable(format!("not applicable: {race}"));
+        }
+        let mut verdict = judge(record);
+        if let Verdict::Violated(core) = &mut verdict {
+            add_synchronization(&Vec::from_iter(record.entries()), core);
+        }
+        verdict
     };
     Property::History(RACE_FREE, form, Arc::new(judge))
+}
+
+/// Adds the releases and acquires that order the accesses of a violation to its calls and its
+/// reason. Without them, sequential consistency might allow these accesses.
+fn add_synchronization<P: Memory>(calls: &[Entry<'_, P>], core: &mut Core) {
+    let accesses = core.calls.clone();
+    let precedes = |one: usize, other: usize| {
+        calls[one].returned.is_some_and(|returned| returned < calls[other].invoked)
+    };
+    let name = |place: usize| format!("{} {}", calls[place].call, show_op(calls[place].op));
+    let mut clauses = Vec::new();
+    for &first in &accesses {
+        for &second in accesses.iter().filter(|second| precedes(first, **second)) {
+            let is_implied =
+                accesses.iter().any(|it| precedes(first, *it) && precedes(*it, second));
+            if is_implied || calls[first].node == calls[second].node {
+                continue;
+            }
+            let Some((release, acquire)) = handover(calls, first, second) else { continue };
+            core.calls.extend([release, acquire]);
+            clauses.push(format!(
+                "{} and {} order {} before {}",
+                name(release),
+                name(acquire),
+                calls[first].call,
+                calls[second].call
+            ));
+        }
+    }
+    core.calls.sort_by_key(|place| (calls[*place].invoked, *place));
+    core.calls.dedup();
+    if let Some(reason) = core.explanation.last_mut().filter(|_| !clauses.is_empty()) {
+        *reason += &format!(", since {}", clauses.join(", and "));
+    }
+}
+
+/// The first release after the call at the place `first`, and the last acquire before `second`,
+/// that order these calls of different nodes. Both are of one lock, or both are barriers.
+fn handover<P: Memory>(
+    calls: &[Entry<'_, P>],
+    first: usize,
+    second: usize,
+) -> Option<(usize, usize)> {
+    let mut later =
+        (first + 1..calls.len()).filter(|place| calls[*place].node == calls[first].node);
+    let earlier = (0..second).rev().filter(|place| calls[*place].node == calls[second].node);
+    let with_acquire = |release: usize| {
+        let wanted = match *calls[release].op {
+            Op::Release(lock) => Op::Acquire(lock),
+            Op::Barrier => Op::Barrier,
+            _ => return None,
+        };
+        let acquire = earlier.clone().find(|place| *calls[*place].op == wanted)?;
+        (calls[acquire].returned? >= calls[release].invoked).then_some((release, acquire))
+    };
+    later.find_map(with_acquire)
 }
 
 /// Describes the first data race among the calls, which are in program order for each node.

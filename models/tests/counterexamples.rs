@@ -118,3 +118,20 @@ fn a_test_of_feasibility_names_nodes_and_timers() {
         ["client 1's timeout { call: p0#0 } waits at most 4", "server's lease timer takes"];
     says(folder.path(), &within, 0, &reasons);
 }
+
+#[test]
+fn a_reason_under_release_consistency_names_the_release_and_the_acquire() {
+    let folder = temporary();
+    for (name, reason, calls) in [
+        (
+            "eager-release/hasty",
+            "p1#2 Release { lock: 0 } and p2#0 Acquire { lock: 0 } order p1#1 before p2#1",
+            4,
+        ),
+        ("eager-release/bare-barrier", "p1#1 Barrier and p0#1 Barrier order p1#0 before p0#2", 4),
+    ] {
+        says(folder.path(), &["check", name, "--html", "page.html"], 0, &[reason]);
+        let page = read(folder.path().join("page.html"));
+        assert_eq!(page.matches("\"contradicts\":true").count(), calls, "{name}");
+    }
+}

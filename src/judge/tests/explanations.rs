@@ -117,3 +117,20 @@ fn every_weak_model_explains_every_litmus_test_by_the_names_of_its_calls() {
     }
     assert_eq!(explained.len(), models().len() - 1, "{explained:?}");
 }
+
+#[test]
+fn a_reason_under_release_consistency_names_the_release_and_the_acquire() {
+    for line in [
+        "w x1; rel l1 | acq l2; r x0 | guard x=l",
+        "w x1; REL s1 | ACQ s1; r x0 | guard x=s",
+        "w x1; bar b1 | bar b1; r x0 | guard x=b",
+    ] {
+        for model in ["weak-ordering", "release-sc", "release-pc", "lazy-release", "entry"] {
+            let litmus = Litmus::parse(line).unwrap();
+            let core = violation(&litmus, model_named(model).unwrap(), true).unwrap();
+            let text = core.explanation.join(" ");
+            assert!(text.contains("p0#1") && text.contains("p1#0"), "{model}, {line}: {text}");
+            assert_eq!(core.calls, [0, 1, 2, 3], "{model}, {line}");
+        }
+    }
+}
