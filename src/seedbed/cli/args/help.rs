@@ -205,7 +205,7 @@ const PAGES: [Page; 20] = [
               seedbed's manual, see docs/first-history.md, and docs/cli-judge.md for details of \
               the options.",
         groups: &[
-            ("What to test", &["object", "model", "waive", "negative-balances"]),
+            ("What to test", &["object", "model", "key-by-key", "waive", "negative-balances"]),
             ("Output", &["full", "html", "svg", "edn", "json"]),
             ("Reading the file", &["format", "fields", "rename", "skip", "keys", "nil-reads"]),
             (
