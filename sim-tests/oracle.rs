@@ -7,7 +7,7 @@ mod semantics;
 
 use std::collections::BTreeMap;
 
-use seedbed::check::CheckOptions;
+use seedbed::check::{CheckOptions, Search};
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, Assumption};
 use seedbed::simulate::Campaign;
@@ -51,11 +51,18 @@ impl Claim {
         if dice.one_in(2) {
             goal.remove(dice.pick(&Vec::from_iter(&tight)));
         }
-        let triggers = (0..graph.observed.len()).filter(|state| graph.observed[*state] == trigger);
+        Claim::judged(kind, goal, graph)
+    }
+
+    fn judged(kind: Kind, goal: Observations, graph: &Graph) -> Claim {
         let is_violated = match kind {
-            Kind::Always | Kind::EventuallyAlways => goal != tight,
+            Kind::Always => graph.observed.iter().any(|it| !goal.contains(it)),
+            Kind::EventuallyAlways => !graph.recurring().is_subset(&goal),
             Kind::Eventually => graph.can_avoid(&goal, vec![0]),
-            Kind::LeadsTo(_) => graph.can_avoid(&goal, triggers.collect()),
+            Kind::LeadsTo(trigger) => {
+                let states = 0..graph.observed.len();
+                graph.can_avoid(&goal, states.filter(|it| graph.observed[*it] == trigger).collect())
+            }
         };
         Claim { kind, goal, is_violated }
     }
@@ -148,6 +155,44 @@ fn fair_choices_agree_with_the_plain_search() {
         let claim = Claim::random(dice, &graph, number % 3);
         assert_agrees(claim.about(&case), &claim, number)
     }));
+}
+
+/// A check finds each violation within a bound, and beyond it only real ones of liveness.
+#[test]
+#[ignore = "slow"]
+fn bounded_checks_agree_with_the_plain_search_and_with_stateright() {
+    let mut verdicts = BTreeMap::<_, u32>::new();
+    for number in 0..80 * times() {
+        let dice = &mut Dice::new(number.into());
+        let (case, whole) = small_case(dice, number % 3 == 0, |_, it| it.observed.len() > 10);
+        let case = Case { beyond_bound: Some(dice.pick(&whole.observed)), ..case };
+        let bounded = Graph::of(&case).expect("it has fewer states");
+        let real = Claim::random(dice, &whole, number);
+        let within = Claim::judged(real.kind, real.goal.clone(), &bounded);
+        let scenario = AnyScenario::from(real.about(&case));
+        let check = |options| scenario.model_check(&scenario.small_settings(), options).unwrap();
+        let report = check(CheckOptions::default());
+        let about = format!("{report}\ncase {number}: {real:?} of {case:?}");
+        let may_be_violated = within.is_violated || real.is_violated && real.kind != Kind::Always;
+        match report.counterexample() {
+            Some(trace) => {
+                assert!(may_be_violated, "{about}");
+                assert!(scenario.reproduce(&trace).expect("it is a run").is_some(), "{about}");
+            }
+            None => assert!(!within.is_violated, "{about}"),
+        }
+        let threaded = check(CheckOptions { threads: 3, ..CheckOptions::default() });
+        assert_eq!((&report.bound, &report.trace), (&threaded.bound, &threaded.trace), "{about}");
+        let second = check(CheckOptions { search: Search::StaterightBfs, ..CheckOptions::full() });
+        let first = check(CheckOptions::full());
+        if first.exhausted && second.exhausted {
+            assert_eq!((first.states, first.bound), (second.states, second.bound), "{about}");
+        }
+        *verdicts.entry((report.verdict.word(), within.is_violated)).or_default() += 1;
+    }
+    println!("{verdicts:?}");
+    let wanted = [("holds", false), ("violated", true), ("violated", false)];
+    assert!(wanted.iter().all(|it| verdicts.get(it) >= Some(&2)));
 }
 
 /// The nodes count their steps, so no check ends, and the plain search ignores that count.

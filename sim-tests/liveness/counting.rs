@@ -1,9 +1,10 @@
 //! Livelocks in which a number grows, so that no state repeats.
 
+use seedbed::check::CheckOptions;
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, CALLS_RETURN, Clocks};
 
-use super::{assert_says, checked_up_to};
+use super::{assert_replays, assert_says, checked_up_to, searched};
 
 const ONE_LEADER: &str = "one leader";
 const SERVER: NodeId = NodeId(0);
@@ -183,6 +184,14 @@ fn duelling_proposers_violate_that_calls_return() {
         let parity = duel.liveness_view(|it| it.state(SERVER).map(|acceptor| acceptor.ballot % 4));
         checked_up_to(&parity, 1_000).assert_violated(CALLS_RETURN);
     }
+}
+
+#[test]
+fn a_livelock_that_needs_a_certain_schedule_is_found_beyond_a_bound() {
+    let duel = Scenario::<Duel>::new().servers(1).workload(|it| (it.node(), ())).calls_return();
+    let duel = duel.bound("ballots up to 3", |it| it.nodes().all(|node| node.ballot <= 3));
+    assert_says(&searched(&duel, CheckOptions::default()), &["incomplete", "n0.ballot from"]);
+    assert_replays(&duel.liveness_view(|_| ()), CALLS_RETURN);
 }
 
 /// Counts by a timer up to its configuration.

@@ -68,6 +68,8 @@ pub struct Case {
     pub has_fair_choices: bool,
     /// Whether the nodes count their steps, which nothing reads.
     pub counts: bool,
+    /// The observation of the states that a declared bound cuts off.
+    pub beyond_bound: Option<Observation>,
 }
 
 /// What the properties read: both phases, the disk of node 0, and whether a fault has happened.
@@ -108,6 +110,7 @@ impl Case {
             budgets,
             has_fair_choices: chooses && dice.one_in(2),
             counts: false,
+            beyond_bound: None,
         }
     }
 
@@ -143,6 +146,9 @@ impl Case {
             .large(|world| world);
         if self.calls > 0 {
             scenario = scenario.clients(1).calls(self.calls).workload(|_| (NodeId(0), ()));
+        }
+        if let Some(beyond) = self.beyond_bound {
+            scenario = scenario.bound("the bound", move |system| observed(system) != beyond);
         }
         if self.is_timed {
             scenario = scenario.clocks(Clocks::Perfect).delay(1..=2);

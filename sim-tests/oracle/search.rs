@@ -23,6 +23,7 @@ struct Edge {
 pub struct Graph {
     pub observed: Vec<Observation>,
     edges: Vec<Vec<Edge>>,
+    beyond_bound: Option<Observation>,
 }
 
 impl Graph {
@@ -36,7 +37,9 @@ impl Graph {
                 return None;
             }
             let from = edges.len();
-            edges.push(Vec::from_iter(state.successors(case).into_iter().map(|(label, next)| {
+            let is_cut_off = Some(state.observed(case)) == case.beyond_bound;
+            let successors = if is_cut_off { Vec::new() } else { state.successors(case) };
+            edges.push(Vec::from_iter(successors.into_iter().map(|(label, next)| {
                 let to = *numbers.entry(next).or_insert_with_key(|next| {
                     states.push(next.clone());
                     states.len() - 1
@@ -44,7 +47,8 @@ impl Graph {
                 Edge { from, to, label }
             })));
         }
-        Some(Graph { observed: states.iter().map(|it| it.observed(case)).collect(), edges })
+        let observed = states.iter().map(|it| it.observed(case)).collect();
+        Some(Graph { observed, edges, beyond_bound: case.beyond_bound })
     }
 
     /// Whether each state has a step that is no fault.
@@ -95,6 +99,7 @@ impl Graph {
                 }
             }
         }
+        fair.retain(|state| Some(self.observed[*state]) != self.beyond_bound);
         fair
     }
 

@@ -26,7 +26,7 @@ use stateright::{Checker, HasDiscoveries, Model, Path, Property as Expectation};
 use crate::check::reduce::Reduce;
 use crate::check::space::Space;
 use crate::check::{
-    CheckOptions, CheckOutcome, Checked, Search, SearchEvidence, SearchResult, Stop, passes,
+    CheckOptions, CheckOutcome, Checked, CutOff, Search, SearchEvidence, SearchResult, Stop, passes,
 };
 use crate::process::Progress;
 use crate::protocol::NodeId;
@@ -71,6 +71,8 @@ pub struct WorldModel {
     /// too many.
     has_standing: AtomicBool,
     gives_up: AtomicBool,
+    /// The number of states so far that lie beyond the declared bound.
+    cut_off: AtomicUsize,
     /// Whether the search has stopped at a retransmission on a FIFO link.
     has_endless_queue: AtomicBool,
     audit: Audit,
@@ -149,6 +151,7 @@ impl WorldModel {
             stop,
             has_standing: AtomicBool::default(),
             gives_up: AtomicBool::default(),
+            cut_off: AtomicUsize::default(),
             has_endless_queue: AtomicBool::default(),
             audit: Audit::default(),
             describes_steps: true,
@@ -217,7 +220,8 @@ impl WorldModel {
             Kind::History => self.evaluator.evaluations(n),
             _ => in_states[n].clone(),
         });
-        SearchEvidence { properties, ..SearchEvidence::default() }
+        let cut_off = CutOff { states: self.cut_off.load(Ordering::Relaxed), ..CutOff::default() };
+        SearchEvidence { properties, cut_off, ..SearchEvidence::default() }
     }
 
     fn is_safe(&self, world: &World) -> bool {
@@ -228,6 +232,9 @@ impl WorldModel {
             let mut evaluations = self.evaluations.lock().expect("nothing here panics");
             for (property, counts) in evaluations.iter_mut().enumerate() {
                 counts.count(world.system.skips(property), 1);
+            }
+            if self.latch && world.system.is_cut_off() {
+                self.cut_off.fetch_add(1, Ordering::Relaxed);
             }
             if self.latch && self.evaluator.doubt().is_some() {
                 self.stop.store(true, Ordering::Relaxed);
@@ -269,8 +276,11 @@ impl Model for WorldModel {
                 self.has_endless_queue.store(true, Ordering::Relaxed);
                 self.stop.store(true, Ordering::Relaxed);
             }
-            actions.extend(self.space.actions(world));
-            self.audit.note(&self.space, world);
+            // `within_boundary` would neither count nor check a state beyond the bound.
+            if !world.system.is_cut_off() {
+                actions.extend(self.space.actions(world));
+                self.audit.note(&self.space, world);
+            }
         } else {
             // The explorer shows every action, and a search needs fewer.
             actions.extend(world.enabled_with_overtime().into_iter().map(Action::from));
@@ -505,6 +515,7 @@ fn conclude(
         marks: model.marks.lock().expect("nothing here panics").clone(),
         trace,
         cycle: None,
+        missed_goal: None,
     }
 }
 

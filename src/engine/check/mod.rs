@@ -91,7 +91,7 @@ use std::sync::atomic::AtomicBool;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Instance, Transition};
+use crate::world::{Finding, Instance, Lasso, Transition, World};
 
 use reduce::{InjectedBug, Reduce, ReductionSummary};
 
@@ -100,7 +100,7 @@ pub use crate::released::checking::search;
 pub use crate::released::checking::{Checked, Verdict, check, check_with};
 pub use outcome::{CheckOutcome, Stop};
 #[doc(hidden)]
-pub use search::{SearchEvidence, search_space};
+pub use search::{CutOff, SearchEvidence, search_space};
 
 /// The model checker and the search order to use.
 #[doc(alias = "engine")]
@@ -268,6 +268,11 @@ pub fn model_check_watched(
         return passes::livelock::decided(found, instance, options, &search);
     };
     assert_eq!(options.refuses_scale(), None, "this option needs an in-memory search");
+    if scale.checkpoint.is_some() && instance.has_bound() {
+        let reason = "a checkpoint can't tell whether the scenario's `bound` has changed: check \
+                      without a checkpoint";
+        return SearchResult::refused(Stop::Undecided(reason.to_owned()));
+    }
     scale::resume::with_checkpoint(scale, instance, |instance| {
         passes::decided(instance, options, |space, options| {
             search::search_with(space, options, scale, watch)
@@ -281,8 +286,9 @@ pub fn model_check_watched(
 pub struct SearchResult {
     /// The verdict.
     pub verdict: CheckOutcome,
-    /// Whether every reachable state was explored. This can be true even if a liveness property is
-    /// violated, or if the engine can't check liveness properties.
+    /// Whether every state was explored that is reachable within the declared bound. This can be
+    /// true even if a liveness property is violated, or if the engine can't check liveness
+    /// properties.
     #[doc(alias = "complete search")]
     pub exhausted: bool,
     /// The number of distinct states.
@@ -322,9 +328,65 @@ pub struct SearchResult {
     /// cycle.
     #[doc(alias = "lasso")]
     pub cycle: Option<usize>,
+    /// A run beyond the stored states that misses a goal. One search is then *incomplete*. The
+    /// result of a whole check has the run only if it is a mere suspicion.
+    pub missed_goal: Option<Box<MissedGoal>>,
+}
+
+/// A run of the world that misses the goal of a liveness property, or seems to. It need not be a
+/// path of any search.
+#[doc(hidden)]
+pub struct MissedGoal {
+    /// The name of the property.
+    pub property: &'static str,
+    /// What the run violates, unless it is only a suspicion.
+    pub violation: Option<Finding>,
+    /// The start of the run.
+    pub start: Transition,
+    /// The world after the start.
+    pub first: World,
+    /// The steps from that world on.
+    pub lasso: Lasso,
+}
+
+impl MissedGoal {
+    /// The actions that lead to `first`: the start, or the given steps of a guided search.
+    pub fn beginning(&self) -> Vec<Transition> {
+        let given = self.first.system.instance.guide();
+        if given.is_empty() { vec![self.start.clone()] } else { given }
+    }
+}
+
+impl std::fmt::Debug for MissedGoal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MissedGoal").field("property", &self.property).finish_non_exhaustive()
+    }
 }
 
 impl SearchResult {
+    /// The result of a search that has not begun.
+    fn refused(reason: Stop) -> SearchResult {
+        SearchResult {
+            verdict: CheckOutcome::Incomplete { reason },
+            exhausted: false,
+            states: 0,
+            transitions: 0,
+            reduction: None,
+            depth: 0,
+            has_standing: false,
+            liveness: None,
+            drops_resends: false,
+            evidence: SearchEvidence::default(),
+            always_quiescent: false,
+            histories: 0,
+            seconds: 0.0,
+            marks: BTreeSet::new(),
+            trace: Vec::new(),
+            cycle: None,
+            missed_goal: None,
+        }
+    }
+
     /// Makes this result incomplete for `reason`. It keeps its counts, and loses its trace.
     fn undecided(self, reason: Stop) -> SearchResult {
         let verdict = CheckOutcome::Incomplete { reason };

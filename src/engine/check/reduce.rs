@@ -3,7 +3,8 @@
 //! No reduction changes the verdict, and only subsumption may change the counterexample. A
 //! reduction that would be unsound for a scenario is refused, and the search runs without it. With
 //! a final phase, only symmetry is possible.
-//! The searches of FIFO links with retransmissions use no reduction.
+//! The searches of FIFO links with retransmissions use no reduction. With a declared bound, only
+//! dead messages and symmetry are possible, and the search tests that the bound is symmetric.
 //!
 //! # Dead messages and equal partitions
 //!
@@ -13,7 +14,7 @@
 //! messages, this reduction can be slower than none.
 //!
 //! - With clocks and on FIFO links, every message has to be delivered in its turn, and none is
-//!   dropped. Neither is one with `prompt=true` and an `in_the_end` property.
+//!   dropped. Neither is one with an `in_the_end` property and `prompt=true` or a declared bound.
 //! - Monitors have already seen a dropped message being sent, and a message that causes a mark is
 //!   not ignored.
 //! - `always` and liveness properties can read the fault budgets, so with those, dead messages are
@@ -223,6 +224,7 @@ impl Reductions {
             && few
             && !by_fingerprint
             && !instance.has_final_phase()
+            && !instance.has_bound()
             && !instance.layers().has_lanes;
         let needs = format!(
             "it needs exact states instead of fingerprints, and at most {ACTORS_MAX} nodes and \
@@ -230,6 +232,8 @@ impl Reductions {
         );
         if requested.order() && instance.has_final_phase() {
             refused.push(Refusal::new(Reduce::Order, FINAL_PHASE_READS_ALL));
+        } else if requested.order() && instance.has_bound() {
+            refused.push(Refusal::new(Reduce::Order, HAS_BOUND));
         } else if requested.order() && instance.layers().has_lanes {
             refused.push(Refusal::new(Reduce::Order, HAS_LANES));
         } else if requested.order() && !sleeps {
@@ -306,6 +310,7 @@ impl Reductions {
 }
 
 const FINAL_PHASE_READS_ALL: &str = "the first final call depends on all nodes and messages";
+const HAS_BOUND: &str = "a declared bound may cut off one order of two steps, and not the other";
 const HAS_LANES: &str = "a link has several lanes or connections";
 
 /// Why a world has no proof-only reduction: by persistent sets, or else by quorum steps.
@@ -322,6 +327,8 @@ fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static s
         Some("in a timed world, each tick is a step of all nodes")
     } else if instance.has_final_phase() {
         Some(FINAL_PHASE_READS_ALL)
+    } else if instance.has_bound() {
+        Some(HAS_BOUND)
     } else if instance.layers().has_lanes {
         Some(HAS_LANES)
     } else if !persists {
@@ -346,6 +353,8 @@ fn keeps_dead(instance: &Instance) -> Option<&'static str> {
         Some("on FIFO links, each message must arrive before the next")
     } else if instance.settings().prompt && judges_rest(instance) {
         Some("servers are not prompt in the steps that reach quiescence")
+    } else if instance.has_bound() && judges_rest(instance) {
+        Some("the steps that reach quiescence go beyond the declared bound")
     } else if instance.expect.violated().is_some_and(|it| needs_every_message(instance, it)) {
         Some("the expected counterexample needs every message")
     } else {

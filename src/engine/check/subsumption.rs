@@ -33,6 +33,8 @@ pub fn obstacle(instance: &Instance, options: &CheckOptions) -> Option<&'static 
         || matches!(options.reduce, Reduce::Persistent | Reduce::Quorum)
     {
         Some("partial-order reduction relies on the steps that it would leave out")
+    } else if instance.has_bound() {
+        Some("a declared bound may cut off the state with the larger budgets")
     } else if instance.liveness().next().is_some() {
         Some("a liveness property needs all successors of each state")
     } else if instance.has_final_phase() {

@@ -9,6 +9,7 @@ use crate::protocol::NodeId;
 use crate::world::{Fate, InFlight, Part, Topic, Transition, TransitionKind, World};
 
 use super::bfs::{self, All, Counts, Sink, Worker as Expands};
+use super::expand::bound::{BoundCache, Side};
 use super::expand::cache::{Enabled, Step, TransitionInfo};
 use super::expand::copies::ResendFlags;
 use super::expand::cycles::LocalStep;
@@ -42,11 +43,14 @@ pub struct Worker<'a> {
     pub persistent: Option<Persistent>,
     quorum: Option<Quorum>,
     final_phase: Option<FinalPhase>,
+    pub bound: Option<BoundCache>,
+    /// Where the last state lies that was tested against the bound.
+    side: Side,
     /// Whether the packed state after a simple transition may be a patched copy of the one before
     /// it.
     may_copy: bool,
     state: StateVector,
-    /// Whether the interpreter alone has expanded it.
+    /// Whether its steps are not listed: the interpreter alone has expanded it, or it is cut off.
     is_unlisted: bool,
     /// The parts after a tick; empty if none is enabled.
     later: Vec<ValueId>,
@@ -74,9 +78,13 @@ impl Expands for Worker<'_> {
     type Step = TransitionInfo;
 
     fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<TransitionInfo>) -> usize {
-        let (shared, tables) = (self.shared, &mut self.next.canonicalizer.tables);
+        let shared = self.shared;
         let end = shared.layout.read(packed_states, &mut self.state);
-        self.steps.begin(tables, &mut self.state);
+        // This comes first, because to list a step already counts its marks as reached.
+        if self.bound.is_some() && self.stops_at_bound(packed_states) {
+            return end;
+        }
+        self.steps.begin(&mut self.next.canonicalizer.tables, &mut self.state);
         (self.next.count, self.is_unlisted) = (0, false);
         let flags = if shared.sends_again() { self.count_repeatable() } else { 0 };
         if shared.space.needs_interpreter() || flags > REPEATABLE_MAX {
@@ -147,6 +155,7 @@ impl Expands for Worker<'_> {
             && (self.is_unlisted || !self.steps.has_fault_free_step())
             && self.next.canonicalizer.tables.is_called(&self.state.parts);
         if is_stuck
+            || self.side == Side::Panics
             || self.next.prefilter.flags_system(&mut self.next.canonicalizer.tables, &self.state)
         {
             decides(0);
@@ -157,6 +166,9 @@ impl Expands for Worker<'_> {
     /// state and its input. They would also if a step read a part that the interpreter did not
     /// note.
     fn audit(&mut self, packed: &[u8]) -> Option<Stop> {
+        if self.cuts_off(packed) {
+            return None;
+        }
         // The audit reaches states that a proof-only reduction leaves out, so these make no claims.
         let is_proof_only = self.shared.reductions.proof_only.is_some();
         let dead = match &mut self.next.canonicalizer.dead {
@@ -210,21 +222,20 @@ impl<'a> Worker<'a> {
     /// A worker with empty caches.
     pub fn new(shared: &'a Shared) -> Self {
         let (steps, next) = (Steps::new(shared), Successors::new(shared));
-        Worker::with_caches(steps, next, Ticks::new(shared), FinalPhase::new(shared))
+        let (ticks, final_phase) = (Ticks::new(shared), FinalPhase::new(shared));
+        Worker::with_caches(steps, next, ticks, final_phase, BoundCache::new(shared))
     }
 
     /// A worker for each of `threads` threads, and at least one. They share caches that are empty.
     pub fn for_threads(shared: &'a Shared, threads: usize) -> Vec<Self> {
         let mut workers = vec![Worker::new(shared)];
         while workers.len() < threads {
-            let Worker { steps, next, ticks, final_phase, .. } = &workers[0];
+            let Worker { steps, next, ticks, final_phase, bound, .. } = &workers[0];
             let final_phase = final_phase.as_ref().map(FinalPhase::sibling);
-            workers.push(Worker::with_caches(
-                steps.sibling(),
-                next.sibling(),
-                ticks.clone(),
-                final_phase,
-            ));
+            let (steps, next) = (steps.sibling(), next.sibling());
+            let worker =
+                Worker::with_caches(steps, next, ticks.clone(), final_phase, bound.clone());
+            workers.push(worker);
         }
         workers
     }
@@ -234,6 +245,7 @@ impl<'a> Worker<'a> {
         next: Successors<'a>,
         ticks: Option<Ticks>,
         final_phase: Option<FinalPhase>,
+        bound: Option<BoundCache>,
     ) -> Self {
         let shared = next.canonicalizer.tables.shared;
         let (settings, reductions) = (shared.instance.settings(), &shared.reductions);
@@ -249,6 +261,8 @@ impl<'a> Worker<'a> {
             quorum: (reductions.proof_only == Some(Reduce::Quorum))
                 .then(|| Quorum::new(shared.layout.vector())),
             final_phase,
+            bound,
+            side: Side::Within,
             may_copy: !reductions.sleeps && reductions.renamings.is_empty(),
             state: shared.layout.vector(),
             is_unlisted: false,
@@ -258,6 +272,28 @@ impl<'a> Worker<'a> {
             removals: Memo::default(),
             represented: Counts::default(),
         }
+    }
+
+    /// Whether a packed state lies beyond the declared bound.
+    pub fn cuts_off(&mut self, packed: &[u8]) -> bool {
+        let Some(bound) = &mut self.bound else { return false };
+        let tables = &mut self.next.canonicalizer.tables;
+        tables.unpack(packed, &mut self.state);
+        self.side = bound.side(tables, &self.state.parts);
+        self.side != Side::Within
+    }
+
+    /// Ends the expansion of a packed state without any successor, if the state is cut off. Its
+    /// properties are still evaluated, and the interpreter says whether it has a step.
+    #[inline(never)]
+    fn stops_at_bound(&mut self, packed: &[u8]) -> bool {
+        let is_cut_off = self.cuts_off(packed);
+        if is_cut_off {
+            self.next.count = 0;
+            self.is_unlisted = true;
+            self.later.clear();
+        }
+        is_cut_off
     }
 
     /// Keeps the `packed_states` that no stored state subsumes.

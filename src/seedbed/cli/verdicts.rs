@@ -207,11 +207,12 @@ impl<'a> Outcome<'a> {
     }
 
     /// Whether the properties hold in every interleaving. A guided search covers only the runs
-    /// that begin with its given steps.
+    /// that begin with its given steps, and a bounded one only those within its bound.
     fn is_proved(&self) -> bool {
         let holds =
             self.line.checked.as_ref().is_some_and(|it| it.verdict == CheckOutcome::Holds.into());
-        holds && self.is_expected() && !self.scenario.is_guided()
+        let has_bound = || self.scenario.instantiate(&self.scenario.small_settings()).has_bound();
+        holds && self.is_expected() && !self.scenario.is_guided() && !has_bound()
     }
 
     fn violates(&self, property: &str) -> bool {

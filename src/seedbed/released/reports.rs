@@ -147,6 +147,7 @@ impl CheckReport {
             novelty: None,
             walk_seed: None,
             suspected_livelock: None,
+            bound: None,
             properties: Vec::new(),
             only_property: None,
             seconds: self.seconds,

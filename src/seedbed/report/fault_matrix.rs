@@ -376,6 +376,9 @@ pub fn exhaust(
     let found =
         check::model_check(&instance, CheckOptions { states_max, ..CheckOptions::default() });
     match found.verdict {
+        CheckOutcome::Holds | CheckOutcome::Vacuous { .. } if found.evidence.cut_off.states > 0 => {
+            Exhausted::CutShort(found.states)
+        }
         // A property may be asked for only under other faults.
         CheckOutcome::Holds | CheckOutcome::Vacuous { .. } => Exhausted::Holds(found.states),
 

@@ -21,9 +21,11 @@ use crate::trace::ending::words_with_ending;
 use crate::world::{Budget, Expect, Instance, Settings, Skip};
 
 use super::agreement::Agreement;
+use super::bound::{BoundSummary, cut_off_too_early};
 use super::caveats::only_deadlocks;
 use super::check_report::{Report, agreement_of_check};
 use super::checked_properties::checked_properties;
+use super::suspicion::SuspectedLivelock;
 use super::vacuity::{
     all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
     goal_at_the_start, idle_partitions, missing_faults, missing_stopwatches, one_schedule,
@@ -183,11 +185,8 @@ impl AnyScenario {
             (CheckOutcome::Holds, Some(reason)) => CheckOutcome::Vacuous { reason },
             (verdict, _) => verdict,
         };
-        let notes = match verdict {
-            CheckOutcome::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
-            CheckOutcome::Holds => limits_of_pass(self, instance, &found),
-            _ => Vec::new(),
-        };
+        let bound = BoundSummary::of(instance, &found);
+        let notes = notes(self, instance, &found, &verdict);
         let skips_final_calls = verdict == CheckOutcome::Holds
             && found.evidence.final_calls == Some(Skip::MissingFinalResult);
         let may_livelock = verdict == CheckOutcome::Holds && may_livelock(instance, &found);
@@ -230,7 +229,8 @@ impl AnyScenario {
             in_time: None,
             novelty: None,
             walk_seed: None,
-            suspected_livelock: None,
+            suspected_livelock: found.missed_goal.as_deref().and_then(SuspectedLivelock::of),
+            bound,
             notes,
         }
     }
@@ -286,6 +286,7 @@ fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str])
     instance
         .vacuous()
         .or_else(|| missing_stopwatches(instance))
+        .or_else(|| cut_off_too_early(instance, found))
         .or_else(|| missing.first().map(|mark| uncovered(mark)))
         .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
         .or_else(|| always_skipped(&found.evidence))
@@ -296,9 +297,26 @@ fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str])
         .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten())
 }
 
-/// Whether quiescence matters, and a search has not ruled out a livelock.
+/// Whether quiescence matters, and a search has not ruled out a livelock. One may lie beyond the
+/// bound.
 fn may_livelock(instance: &Instance, found: &SearchResult) -> bool {
-    instance.needs_quiescence() && !found.always_quiescent
+    instance.needs_quiescence() && (!found.always_quiescent || found.evidence.cut_off.states > 0)
+}
+
+/// The notes of a report with this verdict.
+fn notes(
+    scenario: &AnyScenario,
+    instance: &Instance,
+    found: &SearchResult,
+    verdict: &CheckOutcome,
+) -> Vec<String> {
+    let mut notes = Vec::from_iter(BoundSummary::of(instance, found).map(|it| it.to_string()));
+    match verdict {
+        CheckOutcome::Violated(_) => return Vec::from_iter(clocks_in_vain_in_runs(instance)),
+        CheckOutcome::Holds => notes.extend(limits_of_pass(scenario, instance, found)),
+        _ => {}
+    }
+    notes
 }
 
 /// The notes on what a pass does not cover.

@@ -12,6 +12,7 @@ use crate::trace::feasible::Feasibility;
 use crate::world::{Expect, FINAL_CALLS, Finding, PropertyEvidence, Settings, Unit};
 
 use super::agreement::Agreement;
+use super::bound::BoundSummary;
 use super::checked_properties::quoted;
 use super::novelty_summary::NoveltySummary;
 use super::suspicion::SuspectedLivelock;
@@ -29,8 +30,11 @@ pub struct Report {
     /// The verdict.
     #[serde(flatten, serialize_with = "CheckOutcome::serialize_as_verdict")]
     pub verdict: CheckOutcome,
-    /// Whether the search visited every reachable state.
+    /// Whether the search visited every state that is reachable within the declared bound.
     pub exhausted: bool,
+    /// What the declared bound has cut off, if there is one and the search is exhausted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bound: Option<BoundSummary>,
     /// The number of distinct states.
     pub states: usize,
     /// The number of transitions. The initial state counts as one.
@@ -126,6 +130,12 @@ impl Report {
         Some(file.with(|it| it.property = self.only_property.map(str::to_owned)))
     }
 
+    /// Whether a declared bound has cut off some state, so that a pass covers only a part of the
+    /// runs.
+    pub fn is_bounded(&self) -> bool {
+        self.bound.as_ref().is_some_and(|bound| bound.cut_off > 0)
+    }
+
     /// The counts of the properties that were skipped somewhere. Those with equal counts share one.
     fn partly_evaluated(&self) -> Vec<String> {
         let mut groups: Vec<(Vec<String>, String)> = Vec::new();
@@ -171,7 +181,9 @@ impl Report {
             if report.exhausted {
                 let evaluated = (has_evidence && is_unreduced).then(|| report.partly_evaluated());
                 let evaluated = evaluated.into_iter().flatten().map(|it| format!(", {it}"));
-                let evaluated = String::from_iter(evaluated);
+                let cut_off = report.bound.iter().map(|it| format!(", {} cut off", it.cut_off));
+                let evaluated =
+                    String::from_iter(evaluated.chain(cut_off.filter(|_| is_unreduced)));
                 return format!("{states} states, {transitions}, {depth}, {marks:?}{evaluated}");
             }
             let property = report.verdict.violation().map(|violation| &violation.property);
@@ -233,9 +245,11 @@ impl Report {
             self.skipping_run.as_ref().map(|_| format!(", some runs skip \"{FINAL_CALLS}\""));
         let livelocks = if self.may_livelock { "; not checked for livelocks" } else { "" };
         let skips = skips.unwrap_or_default();
+        let is_bounded = self.verdict == CheckOutcome::Holds && self.is_bounded();
+        let bound = if is_bounded { " within a bound" } else { "" };
         writeln!(
             f,
-            "{}: {verdict}{skips}{agreement}{livelocks} ({})",
+            "{}: {verdict}{bound}{skips}{agreement}{livelocks} ({})",
             self.scenario, self.settings
         )?;
         if self.verdict == CheckOutcome::Holds && !self.properties.is_empty() {

@@ -127,6 +127,7 @@ fn steps_to_check(conditional: &Arc<Instance>, steps: &[String]) -> Option<Vec<S
 /// The report on all runs, with what the search for a conditional property has found.
 fn merged(mut all: Report, found: Report, exclusion: &Exclusion) -> Report {
     all.seconds += found.seconds;
+    all.suspected_livelock = all.suspected_livelock.or_else(|| found.suspected_livelock.clone());
     match (&all.verdict, &found.verdict) {
         (_, CheckOutcome::Violated(_)) => {
             return Report { seconds: all.seconds, ..found }.of_conditional(exclusion);

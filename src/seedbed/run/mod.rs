@@ -7,6 +7,7 @@
 
 mod adaptation;
 mod agreement;
+mod bound;
 pub(crate) mod campaign;
 mod caveats;
 mod check;
@@ -42,6 +43,7 @@ pub use crate::released::reports::{
 };
 pub use crate::released::shrinking::Shrinking;
 pub use agreement::Agreement;
+pub use bound::BoundSummary;
 #[cfg(feature = "cli")]
 pub(crate) use caveats::unchecked_in_replay;
 pub use check_report::Report;

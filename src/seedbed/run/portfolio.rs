@@ -187,7 +187,7 @@ impl<'a> Tries<'a> {
             Some(Find::Run(run)) => self.scenario.with_run(report, *run),
             None => Report {
                 novelty: self.novelty,
-                suspected_livelock: self.suspected_livelock,
+                suspected_livelock: report.suspected_livelock.take().or(self.suspected_livelock),
                 ..report
             },
         }
@@ -222,13 +222,15 @@ impl<'a> Tries<'a> {
     }
 
     /// Whether each simulated run is one that the search covers. The simulator follows no guide,
-    /// knows neither prompt servers nor deferred messages, and stops no clock at the horizon.
+    /// knows neither prompt servers nor deferred messages, stops no clock at the horizon, and keeps
+    /// to no bound.
     fn can_simulate(&self, world: &Instance) -> bool {
         let settings = world.settings();
         self.start.1.is_empty()
             && !settings.prompt
             && settings.ignored != Ignored::Deferred
             && settings.horizon == 0
+            && !world.has_bound()
     }
 
     /// Takes random walks of about `events_max` events in all.

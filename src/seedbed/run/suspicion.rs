@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::world::Growth;
+use crate::check::MissedGoal;
+use crate::world::{Growth, Recurrence};
 
 /// A fair run without further faults that misses a goal, while its states repeat except for numbers
 /// that grow. That is no proof of a violation, because such a number may still reach a bound.
@@ -23,6 +24,24 @@ pub struct SuspectedLivelock {
     /// The steps in the protocol's words.
     #[serde(skip)]
     pub(super) lines: Vec<String>,
+}
+
+impl SuspectedLivelock {
+    /// The suspicion that a search has raised; `None` if its run is a violation.
+    pub(super) fn of(run: &MissedGoal) -> Option<SuspectedLivelock> {
+        let MissedGoal { property, first, lasso, .. } = run;
+        let Recurrence::Shape(growth) = &lasso.recurrence else { return None };
+        let instance = &first.system.instance;
+        let given = run.beginning();
+        let earlier = given.len() - 1;
+        Some(SuspectedLivelock {
+            property,
+            growth: growth.clone(),
+            trace: instance.stored_steps(&[&given[..], &lasso.actions].concat()),
+            cycle: earlier + lasso.cycle?,
+            lines: lasso.listed(first, earlier),
+        })
+    }
 }
 
 impl fmt::Display for SuspectedLivelock {

@@ -71,6 +71,7 @@ pub(super) struct Declared {
     /// no variant for these, so they are told by the address of their goal.
     pub persistence: Vec<Arc<dyn Any + Send + Sync>>,
     pub view: Option<world::View>,
+    pub bounds: Vec<world::StateBound>,
     pub stopwatches: bool,
     pub history: Option<HistoryForm>,
     /// Whether the scenario has set the budget `rare_timers`.
@@ -114,6 +115,7 @@ impl Declared {
             added: Vec::new(),
             persistence: Vec::new(),
             view: None,
+            bounds: Vec::new(),
             stopwatches: false,
             history: None,
             counts_rare: false,

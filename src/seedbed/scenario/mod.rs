@@ -11,6 +11,7 @@
 mod any;
 mod assumption;
 mod at_the_end;
+mod bound;
 mod builder;
 mod claims;
 mod client;

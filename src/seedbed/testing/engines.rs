@@ -54,6 +54,9 @@ pub(super) fn checked_by(
     let others = scenario.other_properties(&found, OTHER_STATES_MAX);
     let novelty = Vec::from_iter(found.novelty.map(|summary| summary.to_string()));
     report.extent = counted(found.states, "state");
+    if found.is_bounded() {
+        report.extent += " within a bound";
+    }
     let suspicion = Vec::from_iter(found.suspected_livelock.map(|run| run.to_string()));
     report.notes = [suspicion, found.notes, novelty, others].concat();
     report.verdict = check::Verdict::from(found.verdict).into();

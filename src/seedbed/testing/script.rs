@@ -261,6 +261,9 @@ fn checked(report: &Report) -> String {
             if let Some(reason) = report.verdict.reason() {
                 let _ = writeln!(text, "because {reason}");
             }
+            if let Some(bound) = &report.bound {
+                let _ = writeln!(text, "{bound}");
+            }
             if !report.marks.is_empty() {
                 let marks = report.marks.iter().copied().collect::<Vec<_>>().join(", ");
                 let _ = writeln!(text, "reached: {marks}");

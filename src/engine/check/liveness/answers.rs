@@ -7,7 +7,10 @@
 //! All that follows a stuck state without a fault is stuck, too. So if any state is stuck, a whole
 //! bottom component of the graph is, and none of its states has an irreversible step. To find out
 //! whether there is one, a search may therefore stop at the first such step. Most states have one.
+//!
+//! What follows a state beyond a declared bound is not known, so no state is stuck that reaches one.
 
+use crate::check::expand::bound::{BoundCache, Side};
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::expand::enabled::{EnabledSets, Local};
 use crate::check::state::ids::{LocalId, ValueId};
@@ -20,8 +23,10 @@ use crate::world::Part;
 use super::irreversible::LocalComponents;
 use super::on_the_fly::{DepthFirst, Follow, Halt, Query, Room};
 
-/// Looks for a step that changes the calls; with `components`, also for an irreversible one.
+/// Looks for a step that changes the calls or leaves the bound; with `components`, also for an
+/// irreversible one.
 struct Progress<'c> {
+    bound: Option<BoundCache>,
     components: Option<&'c LocalComponents>,
 }
 
@@ -29,7 +34,7 @@ impl Query for Progress<'_> {
     #[inline]
     fn follow(
         &mut self,
-        _: &mut Tables<'_>,
+        tables: &mut Tables<'_>,
         from: &[ValueId],
         to: &[ValueId],
         step: TransitionInfo,
@@ -39,6 +44,7 @@ impl Query for Progress<'_> {
             Follow::No
         } else if from[calls] != to[calls]
             || self.components.is_some_and(|it| it.separate(from, to))
+            || self.bound.as_mut().is_some_and(|it| it.side(tables, to) != Side::Within)
         {
             Follow::Goal
         } else {
@@ -67,7 +73,8 @@ impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
     ) -> Self {
         let state = worker.tables().shared.layout.vector();
         let moves_on = vec![Memo::default(); state.locals.len()];
-        let search = DepthFirst::new(worker, Progress { components }, room);
+        let progress = Progress { bound: worker.bound.clone(), components };
+        let search = DepthFirst::new(worker, progress, room);
         StuckStates { search, state, is_called: Memo::default(), moves_on }
     }
 
@@ -81,6 +88,9 @@ impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
         tables.shared.layout.read(packed, &mut self.state);
         let StateVector { parts, locals } = &self.state;
         if !memoize(&mut self.is_called, parts[Part::Calls.index()], || tables.is_called(parts)) {
+            return Ok(false);
+        }
+        if worker.cuts_off(packed) {
             return Ok(false);
         }
         if let Some(components) = query.components {

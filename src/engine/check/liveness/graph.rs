@@ -5,7 +5,7 @@
 //! edge takes 12 bytes.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 
 use crate::check::bfs::{Sink, Worker as Expands};
@@ -61,6 +61,8 @@ pub struct Graph<'a> {
     pub fairness: Fairness,
     /// The obligations of states that have no edge, because the space holds their actions back.
     held_back: HashMap<State, Vec<Obligation>>,
+    /// For each state whether it lies beyond the declared bound; empty without a bound.
+    cut_off: Vec<bool>,
 }
 
 /// The edges in reverse.
@@ -161,7 +163,11 @@ impl<'a> Graph<'a> {
             edges,
             fairness: Fairness::default(),
             held_back: HashMap::new(),
+            cut_off: Vec::new(),
         };
+        if shared.instance.has_bound() {
+            graph.cut_off = graph.labels(|world| world.system.is_cut_off());
+        }
         graph.fairness.update(shared);
         if shared.space.queues == Queues::Backpressure {
             for state in graph.states() {
@@ -176,6 +182,11 @@ impl<'a> Graph<'a> {
             let obligation = self.fairness.obligation_of(action.kind);
             self.held_back.entry(state).or_default().push(obligation);
         }
+    }
+
+    /// Whether a state has no edges only because it lies beyond the declared bound.
+    pub fn is_cut_off(&self, state: State) -> bool {
+        self.cut_off.get(state as usize) == Some(&true)
     }
 
     /// The fairness obligations of a state, some of them more than once.
@@ -204,6 +215,37 @@ impl<'a> Graph<'a> {
     /// The number of a world's state.
     pub fn state_of(&self, world: &World) -> Option<State> {
         self.numbering.number_of(&self.canonicalizer.borrow_mut().of(world))
+    }
+
+    /// The initial states.
+    pub fn starts(&self) -> impl Iterator<Item = State> {
+        self.shared.space.initial_states().filter_map(|(world, _)| self.state_of(&world))
+    }
+
+    /// The packed form of a state.
+    pub fn packed(&self, state: State) -> &'a [u8] {
+        self.numbering.packed(state)
+    }
+
+    /// The distance of each state from the nearest source, on paths that leave only the states
+    /// which are `passable`.
+    pub fn distances_from(
+        &self,
+        sources: Vec<State>,
+        passable: &dyn Fn(State) -> bool,
+    ) -> Vec<u32> {
+        let mut distances = vec![FAR; self.states().len()];
+        sources.iter().for_each(|source| distances[*source as usize] = 0);
+        let mut waiting = VecDeque::from(sources);
+        while let Some(state) = waiting.pop_front() {
+            for edge in self.edges(state).iter().filter(|_| passable(state)) {
+                if distances[edge.to as usize] == FAR {
+                    distances[edge.to as usize] = distances[state as usize] + 1;
+                    waiting.push_back(edge.to);
+                }
+            }
+        }
+        distances
     }
 
     /// The world of a state.

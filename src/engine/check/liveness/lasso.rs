@@ -2,6 +2,8 @@
 //! violates it. Such a run exists exactly if there is one that reaches a strongly connected
 //! component and stays there, or that ends where fairness obliges it to no action.
 //!
+//! A state beyond the declared bound has no edges, but no run ends there.
+//!
 //! The counterexample is a lasso: a shortest stem to a violating component, and a fair cycle in it.
 //! Both are found by distances and then replayed in the world, always by the first action that
 //! follows them. So they do not depend on how the graph is numbered.
@@ -92,7 +94,7 @@ pub fn livelock<'a>(shared: &'a Shared, graph: &'a Graph<'a>, sought: Livelock) 
 }
 
 /// Checks one liveness property.
-struct LivenessChecker<'a> {
+pub(super) struct LivenessChecker<'a> {
     shared: &'a Shared,
     graph: &'a Graph<'a>,
     name: &'static str,
@@ -103,9 +105,9 @@ struct LivenessChecker<'a> {
     /// Whether only a cycle counts that begins in a triggering state.
     is_persistence: bool,
     /// The states that trigger the property.
-    triggered: Vec<bool>,
+    pub triggered: Vec<bool>,
     /// The states that do not fulfil it yet.
-    open: Vec<bool>,
+    pub open: Vec<bool>,
     /// If only a cycle counts in which a node changes: for each state, a number for the states and
     /// disks of its nodes.
     contents: Option<Vec<usize>>,
@@ -113,13 +115,11 @@ struct LivenessChecker<'a> {
 }
 
 impl<'a> LivenessChecker<'a> {
-    fn new(shared: &'a Shared, graph: &'a Graph<'a>, property: Property) -> Self {
+    pub fn new(shared: &'a Shared, graph: &'a Graph<'a>, property: Property) -> Self {
         let labels = graph.labels(|world| property.label(&world.system));
         let mut triggered = Vec::from_iter(labels.iter().map(|label| label.triggers));
         if property.liveness == Liveness::Eventually {
-            for start in
-                shared.space.initial_states().filter_map(|(world, _)| graph.state_of(&world))
-            {
+            for start in graph.starts() {
                 triggered[start as usize] = true;
             }
         }
@@ -208,7 +208,8 @@ impl<'a> LivenessChecker<'a> {
                 |from, edge: &Edge| fair_sccs[edge.to as usize] == number && goes(from, edge);
             let changes = members.iter().any(|state| self.changes_enough(members[0], *state));
             let may_begin = members.iter().any(|state| self.may_begin_cycle(*state));
-            if !changes || !may_begin || !self.is_fair(members, stays) {
+            let is_cut_off = self.graph.is_cut_off(members[0]);
+            if !changes || !may_begin || is_cut_off || !self.is_fair(members, stays) {
                 for state in members.iter() {
                     fair_sccs[*state as usize] = 0;
                 }
@@ -226,13 +227,20 @@ impl<'a> LivenessChecker<'a> {
         self.graph.fairness.is_fair(obligations, inner_edges.map(|edge| edge.step), self.may_end)
     }
 
-    /// A shortest lasso that violates the property.
-    fn lasso(&self) -> Option<Lasso> {
-        let banned = Banned::of(self.graph, &self.open, &|edge| self.goes(edge));
-        let fair_sccs = self.fair_sccs(&banned);
-        let caught = self.graph.states().filter(|state| fair_sccs[*state as usize] > 0);
-        let caught = caught.filter(|state| self.may_begin_cycle(*state));
-        let caught: Vec<_> = caught.map(|state| (0, state)).collect();
+    /// A shortest path to an open state, at whose end the goal is owed. Its start comes first.
+    pub fn owing_path_to(&self, state: State) -> Option<Vec<Transition>> {
+        if !self.is_persistence {
+            return Some(self.stem_to(vec![(0, state)])?.trace);
+        }
+        let near = self.back.distances(vec![(0, state)], |_, _| true);
+        let mut walk = Walk::to_nearest(self, &near)?;
+        walk.down(&near, |_, _| true);
+        Some(walk.trace)
+    }
+
+    /// A shortest walk that triggers the property, and then stays in open states until it reaches
+    /// one that is `caught`.
+    fn stem_to(&self, caught: Vec<(u32, State)>) -> Option<Walk<'_, 'a>> {
         let open = |state: State| self.open[state as usize];
         // Distances after the property was triggered, and before.
         let triggered = self.back.distances(caught, |from, to| open(from) && open(to));
@@ -249,6 +257,16 @@ impl<'a> LivenessChecker<'a> {
             walk.step(|from, edge| before[edge.to as usize] == before[from as usize] - 1);
         }
         walk.down(&triggered, |_, _| true);
+        Some(walk)
+    }
+
+    /// A shortest lasso that violates the property.
+    fn lasso(&self) -> Option<Lasso> {
+        let banned = Banned::of(self.graph, &self.open, &|edge| self.goes(edge));
+        let fair_sccs = self.fair_sccs(&banned);
+        let caught = self.graph.states().filter(|state| fair_sccs[*state as usize] > 0);
+        let caught = caught.filter(|state| self.may_begin_cycle(*state));
+        let mut walk = self.stem_to(caught.map(|state| (0, state)).collect())?;
         let stem = walk.trace.len() - 1;
         let (begin, before) = (walk.state, walk.edges.len());
         self.walk_cycle(&mut walk, &fair_sccs, &banned);
@@ -352,10 +370,13 @@ impl<'a> LivenessChecker<'a> {
         }
     }
 
-    /// A shortest path to a state from which the mark can't be reached without a fault.
+    /// A shortest path to a state from which neither the mark nor the bound can be reached without
+    /// a fault.
     fn lost(&self, mark: &str) -> Option<Lasso> {
         let goal = |edge: &Edge| !edge.step.is_fault() && !self.goes(edge);
-        let good = |state: &State| self.graph.edges(*state).iter().any(goal);
+        let good = |state: &State| {
+            self.graph.is_cut_off(*state) || self.graph.edges(*state).iter().any(goal)
+        };
         let goals = self.graph.states().filter(good).map(|state| (0, state)).collect();
         let near = self.back.distances(goals, |from, to| {
             self.graph.edges(from).iter().any(|edge| edge.to == to && !edge.step.is_fault())

@@ -11,8 +11,13 @@
 //! livelocks, and for the property `always_reachable`. There `lasso` finds a shortest stem and a
 //! cycle. The graph knows states by their `numbering`. Only the graph knows `fair_choices`, so
 //! it is also built for a property that holds only with them.
+//!
+//! A declared bound needs the graph, too. That tells which `cut_off` states owe a goal, and these
+//! are `continued` in the interpreter.
 
 pub(super) mod answers;
+pub(super) mod continued;
+pub(super) mod cut_off;
 mod fair_choices;
 pub(super) mod fair_sccs;
 mod fairness;

@@ -144,6 +144,7 @@ pub fn search(instance: &Arc<Instance>, seed: u64, round: &Round<'_>) -> (Search
         marks: std::mem::take(&mut search.worker.steps.observed.marks),
         trace,
         cycle: None,
+        missed_goal: None,
     };
     (result, search.last_novel)
 }
@@ -205,7 +206,9 @@ impl Search<'_> {
     fn step(&mut self, id: StateId) -> Result<Option<Visit>, End> {
         if self.archive.is_end(id) {
             return Ok(None);
-        } else if self.shared.space.needs_interpreter() {
+        } else if self.shared.space.needs_interpreter()
+            || self.worker.cuts_off(self.archive.packed(id))
+        {
             return self.expand(id);
         }
         self.worker.enter(self.archive.packed(id));

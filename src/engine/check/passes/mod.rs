@@ -18,6 +18,7 @@ mod retries;
 #[cfg(test)]
 mod tests;
 
+use std::cell::RefCell;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -27,7 +28,7 @@ use crate::world::{Evaluator, Finding, Instance};
 use super::reduce::Reduce;
 use super::space::repeatable::REPEATABLE_MAX;
 use super::space::{ConcreteRun, Resends, Space, prompt};
-use super::{CheckOptions, CheckOutcome, CountedCopies, SearchResult};
+use super::{CheckOptions, CheckOutcome, CountedCopies, MissedGoal, SearchResult};
 use common::Search;
 
 /// The states that may follow the end of a run, to find out whether a call is answered there.
@@ -47,8 +48,22 @@ pub fn decided(
     search: impl Fn(&Space, CheckOptions) -> SearchResult,
 ) -> SearchResult {
     let begin = Instant::now();
+    // The passes confirm paths of their spaces. A run that misses a goal is real, and is none.
+    let missed = RefCell::new(None);
+    let search = |space: &Space, options| {
+        let mut found = search(space, options);
+        if let (Some(run), CheckOutcome::Incomplete { reason }) =
+            (found.missed_goal.take(), &found.verdict)
+        {
+            missed.borrow_mut().get_or_insert((run, reason.clone()));
+        }
+        found
+    };
     let exact = |instance: &Arc<Instance>, options| exact(instance, options, &search);
-    let found = retries::decided(instance, options, &search, &exact);
+    let mut found = retries::decided(instance, options, &search, &exact);
+    if let Some((run, reason)) = missed.take().filter(|_| found.verdict.violation().is_none()) {
+        found = found.with_missed_goal(run, reason);
+    }
     let found = SearchResult { seconds: begin.elapsed().as_secs_f64(), ..found };
     match found.verdict.violation().and_then(Finding::limit).map(Stop::Limit) {
         Some(limit) => found.undecided(limit),
@@ -128,6 +143,22 @@ fn decided_together(
 }
 
 impl SearchResult {
+    /// This result with a run that misses a goal. A suspicion makes it incomplete for `reason`.
+    fn with_missed_goal(self, mut run: Box<MissedGoal>, reason: Stop) -> SearchResult {
+        let Some(violation) = run.violation.take() else {
+            let verdict = CheckOutcome::Incomplete { reason };
+            return SearchResult { verdict, missed_goal: Some(run), ..self };
+        };
+        let MissedGoal { start, lasso, .. } = *run;
+        let trace = std::iter::once(start).chain(lasso.actions).collect();
+        SearchResult {
+            verdict: CheckOutcome::Violated(violation),
+            trace,
+            cycle: lasso.cycle,
+            ..self
+        }
+    }
+
     /// Whether the liveness properties are still to be judged, because messages are repeatable.
     /// So are conditions on the budgets, since no repeatable message is lost or duplicated.
     fn needs_counted_copies(&self, instance: &Instance) -> bool {

@@ -13,6 +13,7 @@ use crate::protocol::NodeId;
 use crate::world::{Evaluations, FinalResult, Kind, Part, PropertyEvidence, Skip, Transition};
 
 use super::Search;
+use super::bound::CutOff;
 
 /// What a search that found no violation has really tested.
 #[derive(Debug, Default)]
@@ -26,12 +27,16 @@ pub struct SearchEvidence {
     pub skipping_run: Vec<Transition>,
     /// Whether the calls must return, and no cycle can keep one open.
     pub has_no_cycle: bool,
+    /// What the declared bound has cut off.
+    pub cut_off: CutOff,
 }
 
 impl Search<'_> {
     /// Goes through the states once for each kind of property that a state may skip.
     pub(super) fn evidence(&mut self) -> Result<SearchEvidence, Stop> {
         let instance = &self.shared.instance;
+        let cut_off = self.count_cut_off()?;
+        self.cut_off = cut_off;
         let mut kinds = instance.enabled_properties().map(|(_, property)| property.kind);
         let reads_nodes = kinds.any(|kind| matches!(kind, Kind::EachNode | Kind::EachPair));
         let by_running = if reads_nodes { self.states_by_running_nodes()? } else { Vec::new() };
@@ -54,9 +59,10 @@ impl Search<'_> {
             all.push(counts);
         }
         let properties = instance.evidence(&mut |n| all[n].clone());
-        let has_no_cycle =
-            instance.wants_answers() && !self.peers.scale.all(self.may_cycle(true)).contains(&true);
-        Ok(SearchEvidence { properties, has_no_cycle, ..self.evidence_of_final_calls()? })
+        let has_no_cycle = instance.wants_answers()
+            && !cut_off.has_open_call
+            && !self.peers.scale.all(self.may_cycle(true)).contains(&true);
+        Ok(SearchEvidence { properties, has_no_cycle, cut_off, ..self.evidence_of_final_calls()? })
     }
 
     /// For each number of running nodes, how many states have it.

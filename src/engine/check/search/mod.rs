@@ -1,8 +1,10 @@
 //! One search: the loop over its levels, which finds the violations in each of them.
 //!
-//! After the last level come the `zeno` states, the properties of `whole_runs`, and the `evidence`
-//! of a pass. The `conclusion` has the verdict and the counterexample.
+//! After the last level come the states that the `bound` has cut off, the `zeno` states, the
+//! properties of `whole_runs`, and the `evidence` of a pass. The `conclusion` has the verdict and
+//! the counterexample.
 
+mod bound;
 mod conclusion;
 mod evidence;
 mod pile_up;
@@ -36,11 +38,12 @@ use super::space::{Queues, Space};
 use super::state::shared::Shared;
 use super::subsumption::{self, LargerBudgets};
 use super::worker::Worker;
-use super::{CheckOptions, CheckOutcome, SearchResult, Watch, passes};
+use super::{CheckOptions, CheckOutcome, MissedGoal, SearchResult, Watch, passes};
 use conclusion::{Conclusion, Levels};
 use pile_up::Inboxes;
 use whole_runs::UNCHECKED;
 
+pub use bound::CutOff;
 pub use evidence::SearchEvidence;
 
 /// The number of equal messages in a queue at which a search that watches FIFO links stops.
@@ -74,6 +77,9 @@ struct Search<'a> {
     larger_budgets: Option<LargerBudgets>,
     /// Whether every state was explored.
     exhausted: bool,
+    cut_off: CutOff,
+    /// A run beyond the stored states that misses a goal.
+    missed_goal: Option<Box<MissedGoal>>,
     watch: Watch<'a>,
 }
 
@@ -134,31 +140,7 @@ fn search_once(
     scale: &Scale,
     watch: Watch<'_>,
 ) -> (Option<SearchResult>, bool) {
-    let starts: Vec<_> = shared.space.initial_states().map(|(world, _)| world).collect();
-    let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
-    let mut search = Search {
-        shared,
-        bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
-        workers: Worker::for_threads(shared, options.threads),
-        peers: Peers::new(scale, shared),
-        counts: Counts::default(),
-        levels: 0,
-        proof: Proof::default(),
-        futures: Arc::default(),
-        has_new_futures: false,
-        marks: marks.map(|(_, mark)| mark.name).collect(),
-        histories: 0,
-        resends: ResendFlags {
-            has_repeatable: starts.iter().any(Space::has_standing),
-            ..ResendFlags::default()
-        },
-        represented: Counts::default(),
-        starts,
-        inboxes: Inboxes::default(),
-        larger_budgets: subsumes(&shared.space, &options, scale).then(LargerBudgets::default),
-        exhausted: false,
-        watch,
-    };
+    let mut search = Search::new(shared, options, scale, watch);
     let levels = search.run(options);
     // All processes must make the same further searches.
     if scale.all(shared.instance.depends_on_budgets()).contains(&true) {
@@ -199,6 +181,7 @@ fn search_once(
         marks: search.marks,
         trace,
         cycle,
+        missed_goal: search.missed_goal,
     };
     (Some(found), has_dropped)
 }
@@ -222,7 +205,37 @@ struct LevelSummary {
     histories: usize,
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
+    fn new(shared: &'a Shared, options: CheckOptions, scale: &'a Scale, watch: Watch<'a>) -> Self {
+        let starts: Vec<_> = shared.space.initial_states().map(|(world, _)| world).collect();
+        let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
+        Search {
+            shared,
+            bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
+            workers: Worker::for_threads(shared, options.threads),
+            peers: Peers::new(scale, shared),
+            counts: Counts::default(),
+            levels: 0,
+            proof: Proof::default(),
+            futures: Arc::default(),
+            has_new_futures: false,
+            marks: marks.map(|(_, mark)| mark.name).collect(),
+            histories: 0,
+            resends: ResendFlags {
+                has_repeatable: starts.iter().any(Space::has_standing),
+                ..ResendFlags::default()
+            },
+            represented: Counts::default(),
+            starts,
+            inboxes: Inboxes::default(),
+            larger_budgets: subsumes(&shared.space, &options, scale).then(LargerBudgets::default),
+            exhausted: false,
+            cut_off: CutOff::default(),
+            missed_goal: None,
+            watch,
+        }
+    }
+
     /// What some process could not decide about a state.
     fn undecided_state(&self) -> Option<Stop> {
         self.peers

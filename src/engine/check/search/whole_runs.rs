@@ -6,6 +6,7 @@
 use crate::check::bfs::Bfs;
 use crate::check::expand::conditions::SharedResults;
 use crate::check::liveness::answers::StuckStates;
+use crate::check::liveness::cut_off::{self, Objection};
 use crate::check::liveness::fair_sccs::{Cycle, Proof, Property};
 use crate::check::liveness::graph::Graph;
 use crate::check::liveness::irreversible::LocalComponents;
@@ -28,6 +29,13 @@ impl From<Lasso> for Conclusion {
     fn from(Lasso { violation, trace, cycle }: Lasso) -> Self {
         Conclusion { verdict: CheckOutcome::Violated(violation), trace, cycle }
     }
+}
+
+/// What the graph of all states shows about the liveness properties.
+enum InGraph {
+    Decided(Conclusion),
+    /// No run within the bound violates one.
+    NoViolation(Option<Objection>),
 }
 
 impl Search<'_> {
@@ -53,15 +61,22 @@ impl Search<'_> {
         }
         let components = LocalComponents::new(self.shared, &self.workers);
         let components = components.as_ref();
+        // What the cut-off runs show counts only if no run within the bound is a violation.
+        let mut beyond_bound = None;
         if !self.proves_liveness(&properties, components)? {
             if !self.peers.is_alone() || self.peers.scale.collapses {
                 return Ok(self.in_first_process(options));
-            } else if let Some(conclusion) = self.liveness_in_graph(options)? {
-                return Ok(conclusion);
+            }
+            match self.liveness_in_graph(options)? {
+                InGraph::Decided(conclusion) => return Ok(conclusion),
+                InGraph::NoViolation(objection) => beyond_bound = objection,
             }
         }
         if may_get_stuck && let Some(conclusion) = self.first_stuck_state(components)? {
             return Ok(conclusion);
+        }
+        if let Some(objection) = beyond_bound {
+            return Ok(self.objected(objection));
         }
         for property in properties {
             if let Some(reason) = self.vacuity(property, components)? {
@@ -84,9 +99,11 @@ impl Search<'_> {
         properties: &[Property],
         components: Option<&LocalComponents>,
     ) -> Result<bool, Stop> {
+        let has_cut_off = self.cut_off.states > 0;
         let (shared, mut states) = (self.shared, self.states());
         for property in properties {
-            if matches!(property.liveness, Liveness::AlwaysReachable(_))
+            if has_cut_off
+                || matches!(property.liveness, Liveness::AlwaysReachable(_))
                 || shared.liveness_mark_count() > MARKS_MAX
             {
                 return Ok(false);
@@ -108,8 +125,8 @@ impl Search<'_> {
         Ok(true)
     }
 
-    /// The conclusion, unless the graph of all states shows that all liveness properties hold.
-    fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<Option<Conclusion>, Stop> {
+    /// Judges the liveness properties on the graph of all states.
+    fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<InGraph, Stop> {
         let shared = self.shared;
         let graph = Graph::of(shared, &mut self.workers, &mut self.bfs.store, options)?;
         let lasso = match shared.reductions.proof_only {
@@ -118,9 +135,10 @@ impl Search<'_> {
             Some(_) => Ok(None),
         };
         Ok(match lasso {
-            Ok(None) => None,
-            Ok(Some(lasso)) => Some(lasso.into()),
-            Err(reason) => Some(incomplete(reason)),
+            Ok(None) if self.cut_off.states == 0 => InGraph::NoViolation(None),
+            Ok(None) => InGraph::NoViolation(cut_off::objection(shared, &graph)?),
+            Ok(Some(lasso)) => InGraph::Decided(lasso.into()),
+            Err(reason) => InGraph::Decided(incomplete(reason)),
         })
     }
 
@@ -170,6 +188,8 @@ impl Search<'_> {
                     false => format!("no state triggers \"{name}\""),
                 }))
             }
+            // The runs that are cut off may go on for ever.
+            Liveness::InfinitelyOften(_) if self.cut_off.states > 0 => Ok(None),
             Liveness::InfinitelyOften(_) => {
                 let has_cycle = self.states().any(&|worker, share| {
                     let mut search = DepthFirst::new(worker, Cycle(components), share.room);
@@ -192,6 +212,13 @@ impl Search<'_> {
                 .0
                 .expect("it has states");
             let verdict = match found.verdict {
+                CheckOutcome::Incomplete { reason } if found.missed_goal.is_some() => {
+                    // Such a run has no places by which the other processes could follow it.
+                    self.missed_goal = found.missed_goal.filter(|_| self.peers.is_alone());
+                    let advice = "; a check in a single process shows that run";
+                    let advice = if self.peers.is_alone() { "" } else { advice };
+                    CheckOutcome::Incomplete { reason: reason.explained("", advice) }
+                }
                 CheckOutcome::Incomplete { reason } if !found.exhausted => {
                     let reason =
                         reason.explained(&format!("{UNCHECKED}: in a single process, "), "");

@@ -25,9 +25,11 @@ impl Search<'_> {
         // been through all of them.
         let last = self.bfs.depth() - 1;
         let asked = if self.exhausted { usize::MAX } else { ZENO_TESTS_MAX };
+        let may_be_beyond_bound = !urgent.is_empty() && self.cut_off.states > 0;
         let may_be = !urgent.is_empty()
             && (cycles::may_be_zeno(urgent) && (!self.exhausted || self.may_cycle(false))
                 || !self.exhausted && !self.zeno_states_at(last, &mut asked.clone()).is_empty());
+        let may_be = may_be || may_be_beyond_bound && self.may_cut_off_zeno_state();
         let levels = if may_be { 0..last + 1 } else { 0..0 };
         let mut left = asked;
         let mut zeno = levels.map(|level| (level, self.zeno_states_at(level, &mut left)));
@@ -45,6 +47,10 @@ impl Search<'_> {
             let time = shared.evaluator.time(&shared.world_of(packed));
             if time == Time::StandsStill {
                 zeno.insert(packed.to_vec());
+            }
+            // Within a bound, many states may precede steps without time that never repeat.
+            if time == Time::Undecided && self.cut_off.states > 0 {
+                *left = ZENO_TESTS_MAX.min(*left);
             }
             *left = left.saturating_sub(if time == Time::Undecided { UNDECIDED } else { 1 });
         }

@@ -105,6 +105,8 @@ impl Finding {
             Cause::NeverQuiescent => {
                 format!("a fair run never becomes quiescent: {}", repeated(stem, length))
             }
+            // This reason states an assumption, and no number of a step.
+            Cause::RepeatedView => return self,
             _ => repeated(stem, length),
         };
         Finding { reason, ..self }

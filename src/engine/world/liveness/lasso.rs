@@ -43,6 +43,11 @@ impl Lasso {
         !matches!(self.recurrence, Recurrence::Shape(_))
     }
 
+    /// The run with the lower rank is the better one to report: a violation, or a shorter run.
+    pub(super) fn rank(&self) -> (bool, usize) {
+        (!self.is_violation(), self.actions.len())
+    }
+
     /// The violation of a property by this run.
     pub fn violation(&self, property: &str) -> Finding {
         let reason = match (&self.recurrence, self.cycle) {

@@ -26,7 +26,7 @@ use seedbed_support::plural::counted;
 use crate::process;
 use crate::world::base::Finding;
 use crate::world::base::panics::catch;
-use crate::world::quiescence::Continuation;
+use crate::world::quiescence::{Continuation, Origin};
 use crate::world::settings::Ignored;
 use crate::world::state::{Goal, World, with_choices_up_to};
 use crate::world::step::Transition;
@@ -38,6 +38,9 @@ use search::Search;
 
 /// The number of transitions of the search near a state of a seed's run.
 const NEARBY_TRANSITIONS: usize = 150;
+
+/// The number of transitions of one search of the schedules from a state of a check.
+const SCHEDULE_TRANSITIONS: usize = 250;
 
 /// The number of steps of the fair rounds in which a cycle of shapes is sought.
 const CONTINUED_STEPS_MAX: usize = 2_000;
@@ -65,14 +68,31 @@ pub enum Outlook {
 impl Goal {
     /// Continues a run from its last world on one fair schedule without faults.
     pub(crate) fn outlook(self, last: &World) -> Outlook {
-        catch(|| self.uncaught_outlook(last)).unwrap_or_else(|panic| {
+        self.caught_outlook(last, Origin::Seed)
+    }
+
+    /// Continues a run from a state of a search on one fair schedule without faults. The goal of
+    /// `eventually_always` has to hold for `rounds_to_hold` rounds.
+    pub(crate) fn outlook_in_search(self, state: &World, rounds_to_hold: usize) -> Outlook {
+        let mut world = state.clone();
+        // Only a further mark shows that the run goes on emitting it.
+        world.waiting.marks.clear();
+        match self.caught_outlook(&world, Origin::Search { rounds_to_hold }) {
+            // A run that ends owes no mark.
+            Outlook::Missed(Lasso { cycle: None, .. }) if !self.is_condition() => Outlook::Reached,
+            outlook => outlook,
+        }
+    }
+
+    fn caught_outlook(self, last: &World, origin: Origin) -> Outlook {
+        catch(|| self.uncaught_outlook(last, origin)).unwrap_or_else(|panic| {
             Outlook::Suspect(format!("after the end of the run, {}", panic.reason))
         })
     }
 
     /// Like [`Goal::outlook`], but passes on a panic of the goal or the view.
-    fn uncaught_outlook(self, last: &World) -> Outlook {
-        let outlook = || match last.continuation(self) {
+    fn uncaught_outlook(self, last: &World, origin: Origin) -> Outlook {
+        let outlook = || match last.continuation(self, origin) {
             Continuation::Holds => Outlook::Reached,
             Continuation::HoldsSoFar => Outlook::HoldsSoFar,
             Continuation::Violated { actions, cycle } => {
@@ -123,6 +143,31 @@ impl Goal {
             with_choices_up_to(OUTCOMES_MAX, search).ok()?
         };
         if self.is_open && instance.has_searchable_schedules() { catch(search) } else { Ok(None) }
+    }
+
+    /// Briefly searches the schedules from a state of a search, in an order that a seed decides. An
+    /// error is a panic.
+    pub(crate) fn missed_in_schedules(
+        self,
+        state: &World,
+        seed: u64,
+    ) -> Result<Option<Lasso>, Finding> {
+        let instance = &state.system.instance;
+        if !instance.has_searchable_schedules() {
+            return Ok(None);
+        }
+        let mut search = Search::new(instance, Choices::AsDeclared, seed);
+        search.draw_style_for(self);
+        catch(|| search.depth_first(state, self, SCHEDULE_TRANSITIONS, usize::MAX))
+    }
+
+    /// A run from a world that misses this goal, up to the end of its first cycle that does. The
+    /// goal has seen that world.
+    pub(crate) fn shortened(self, first: &World, lasso: Lasso) -> Lasso {
+        match catch(|| self.outlook_by_cycles(first, &lasso.actions)) {
+            Ok(Some(Outlook::Missed(earlier))) if earlier.rank() < lasso.rank() => earlier,
+            _ => lasso,
+        }
     }
 
     /// The violation that a seed finds after a run with this last world.
@@ -179,7 +224,7 @@ impl Goal {
             let (mut world, mut goal) = starts[start].clone();
             search.draw_style();
             let stem = search.walk(&mut world, &mut goal, 8 << walk);
-            match goal.can_follow(instance).then(|| goal.uncaught_outlook(&world))? {
+            match goal.can_follow(instance).then(|| goal.uncaught_outlook(&world, Origin::Seed))? {
                 // A violation might need clocks beyond the horizon, where those of a check stop.
                 Outlook::Missed(lasso) if !lasso.is_violation() || !instance.timed() => {
                     Some((start, lasso.after(&stem)))

@@ -74,9 +74,8 @@ impl Search {
             let stem = self.walk(&mut world, &mut goal, length);
             let transitions = 40 << self.random.below(5);
             let found = self.depth_first(&world, goal, transitions, length_max - stem.len());
-            let rank = |it: &Lasso| (!it.is_violation(), it.actions.len());
             if let Some(found) = found.map(|it| it.after(&stem))
-                && best.as_ref().is_none_or(|(_, best)| rank(&found) < rank(best))
+                && best.as_ref().is_none_or(|(_, best)| found.rank() < best.rank())
             {
                 budget = self.work() + SHORTENING;
                 best = Some((start, found));
@@ -89,6 +88,13 @@ impl Search {
         let [timers, ticks, faults] = [(); 3].map(|()| FULL_WEIGHT >> self.random.below(6));
         let patience = [0, 0, 8, 64][self.random.below(4)];
         self.style = Style { timers, ticks, faults, patience };
+    }
+
+    /// Draws a style for a search from a state that owes a goal. Only a run that violates
+    /// `eventually_always` may then pass states in which the goal holds.
+    pub fn draw_style_for(&mut self, goal: Goal) {
+        self.draw_style();
+        self.style.patience = if goal.is_persistence { self.style.patience.max(8) } else { 0 };
     }
 
     /// Takes up to `length` random steps, and returns them.

@@ -226,6 +226,8 @@ impl Evaluator {
                 .or_else(|| self.standstill(world));
             if broken.is_none() {
                 self.ask_goals(machine, system);
+                // No state violates a bound either, but its condition may panic, too.
+                system.is_within_bounds();
             }
             broken
         };

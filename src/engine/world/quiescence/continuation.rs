@@ -4,8 +4,8 @@
 //! running and the budgets stay as they are, so the actions are a run of the world itself.
 
 use crate::protocol::NodeId;
-use crate::world::state::{Goal, World};
-use crate::world::step::Transition;
+use crate::world::state::{Draws, Goal, World};
+use crate::world::step::{Transition, TransitionKind};
 
 use super::interpreter::{Interpreter, Point, Uncached};
 use super::{NotQuiescent, Settling};
@@ -16,6 +16,16 @@ const ROUNDS: usize = 256;
 /// The number of actions after which a run ends sooner. A round waits for each timer, so with an
 /// exponential backoff beside a heartbeat, each round is twice as long as the last one.
 const ACTIONS_MAX: usize = 200_000;
+
+/// The kind of state from which a run goes on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    /// The last state of a seed, whose clients are done.
+    Seed,
+    /// A state of a search. The clients make their remaining calls. A search has many states, so
+    /// the run ends once the goal of `eventually_always` has held for this many rounds.
+    Search { rounds_to_hold: usize },
+}
 
 /// What one fair run shows about a goal.
 pub enum Continuation {
@@ -104,9 +114,24 @@ impl Interpreter for Watching {
     }
 }
 
+impl Settling<Watching> {
+    /// Makes the calls that are enabled, each with the first value of its choices.
+    fn make_calls(&mut self) {
+        let is_call = |event| matches!(event, TransitionKind::Call(..));
+        while !self.interpreter.has_reached_goal()
+            && self.world.system.broken.is_none()
+            && (self.world.system.may_call() || self.world.system.has_final_calls_left())
+            && let calls = self.world.enabled_where(Draws::First, is_call)
+            && let Some(call) = calls.into_iter().find(|call| !call.is_fault())
+        {
+            self.act(call);
+        }
+    }
+}
+
 impl World {
     /// What one fair run from this world shows about a goal, which may panic.
-    pub(crate) fn continuation(&self, goal: Goal) -> Continuation {
+    pub(crate) fn continuation(&self, goal: Goal, origin: Origin) -> Continuation {
         let (steps, actions) = Default::default();
         let mut watching = Watching { steps, goal, actions, last_false: None };
         watching.evaluate(self);
@@ -119,12 +144,20 @@ impl World {
         let (mut snapshot, mut second_half) = (None::<(World, _, usize)>, 0);
         let mut rounds = Vec::new();
         for round in 0..ROUNDS {
+            if let Origin::Search { rounds_to_hold } = origin {
+                run.make_calls();
+                let since = round.checked_sub(rounds_to_hold).map(|earlier| rounds[earlier]);
+                if since.is_some_and(|since| !run.interpreter.was_false_since(since)) {
+                    return Continuation::HoldsSoFar;
+                }
+            }
             let (system, actions) = (&run.world.system, &run.interpreter.actions);
             if run.interpreter.has_reached_goal() {
                 return Continuation::Holds;
             } else if let Some((property, reason)) = &system.broken {
                 return Continuation::Broken(property, reason.clone());
-            } else if system.may_call() || system.has_final_calls_left() {
+            } else if origin == Origin::Seed && (system.may_call() || system.has_final_calls_left())
+            {
                 return Continuation::Undecided("the clients are not done");
             } else if actions.len() > ACTIONS_MAX {
                 second_half = actions.len() / 2;

@@ -16,7 +16,7 @@ mod scheduler;
 mod search_budget;
 mod timelock;
 
-pub(crate) use continuation::Continuation;
+pub(crate) use continuation::{Continuation, Origin};
 pub(crate) use final_phase::{FinalCallDue, MissingFinalCalls};
 pub(crate) use interpreter::{Interpreter, Point, Uncached};
 pub use open_calls::{Prospect, unanswered_calls};

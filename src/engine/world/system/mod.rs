@@ -12,6 +12,7 @@
 //! this configuration need not be noted.
 
 mod annotations;
+mod bound;
 mod by_value;
 mod calls;
 mod disks;
@@ -36,6 +37,7 @@ mod targets;
 mod visible_budgets;
 
 pub use annotations::Exclusion;
+pub use bound::{BoundResult, StateBound};
 pub(crate) use final_calls::FinalResult;
 pub use final_calls::{FINAL_CALLS, FINAL_PHASE};
 pub use history::{Entry, HistoryForm, Record};
@@ -487,6 +489,8 @@ pub struct Annotations {
     pub persistence: Vec<usize>,
     /// Computes a digest of the scenario's `liveness_view`, if it has one.
     pub view: Option<View>,
+    /// The conditions on the states that a search expands.
+    pub bounds: Vec<StateBound>,
     /// Whether the scenario has `final_calls`, and these list no call.
     pub lacks_final_calls: bool,
     /// The names of the properties that were added to the scenario, and later removed.

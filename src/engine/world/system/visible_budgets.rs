@@ -22,10 +22,11 @@ use super::read_set::Part;
 const COMBINATIONS_MAX: u32 = 256;
 
 impl Instance {
-    /// Whether some property has a condition on the whole system, which has the budgets.
+    /// Whether a property or a bound has a condition on the whole system, which has the budgets.
     pub(crate) fn shows_budgets(&self) -> bool {
         let mut own = self.properties.iter().filter(|it| it.name != CALLS_RETURN);
         own.any(|it| matches!(it.kind, Kind::System | Kind::Quiescent | Kind::Liveness(_)))
+            || self.has_bound()
     }
 
     /// Whether an evaluation so far has shown that a search must not abstract from the budgets.
