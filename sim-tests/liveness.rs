@@ -11,6 +11,8 @@ mod ends;
 mod failover;
 mod fair_choices;
 mod probes;
+mod random_choices;
+mod views;
 
 use seedbed::check::CheckOptions;
 use seedbed::prelude::*;

@@ -157,6 +157,27 @@ fn fair_choices_agree_with_the_plain_search() {
     }));
 }
 
+/// In each case, random choices exclude a run that fair ones allow.
+#[test]
+#[ignore = "slow"]
+fn random_choices_agree_with_the_plain_search() {
+    assert_decided((0..30 * times()).map(|number| {
+        let dice = &mut Dice::new(number.into());
+        let random = |case: &Case| Case {
+            has_random_messages: number % 4 != 0,
+            has_random_timers: number % 4 != 1,
+            ..case.clone()
+        };
+        let needs_chance = |case: &Case, fair: &Graph| {
+            let recurring = || Graph::of(&random(case)).map(|graph| graph.recurring());
+            case.has_fair_choices && recurring() != Some(fair.recurring())
+        };
+        let case = random(&small_case(dice, true, needs_chance).0);
+        let claim = Claim::random(dice, &Graph::of(&case).expect("it is small"), number % 3);
+        assert_agrees(claim.about(&case), &claim, number)
+    }));
+}
+
 /// A check finds each violation within a bound, and beyond it only real ones of liveness.
 #[test]
 #[ignore = "slow"]

@@ -144,10 +144,11 @@ fn the_page_shows_these_examples() {
     let source = plain(concat!(
         include_str!("properties.rs"),
         include_str!("liveness/counting.rs"),
-        include_str!("liveness/fair_choices.rs")
+        include_str!("liveness/fair_choices.rs"),
+        include_str!("liveness/random_choices.rs")
     ));
     let blocks: Vec<_> = page.split("```rust\n").skip(1).collect();
-    assert_eq!(blocks.len(), 10, "the store, seven properties, a fair choice and a view");
+    assert_eq!(blocks.len(), 11, "the store, seven properties, two kinds of choice and a view");
     for block in blocks {
         let code = block.split("```").next().expect("a fenced block ends");
         assert!(source.contains(&plain(code)), "the test lacks:\n{code}");

@@ -194,6 +194,14 @@ fn a_livelock_that_needs_a_certain_schedule_is_found_beyond_a_bound() {
     assert_replays(&duel.liveness_view(|_| ()), CALLS_RETURN);
 }
 
+#[test]
+fn the_main_search_notices_views_that_repeat_under_a_certain_schedule() {
+    let duel = Scenario::<Duel>::new().servers(1).workload(|it| (it.node(), ())).calls_return();
+    let of_duel = assert_replays(&duel.liveness_view(|_| ()), CALLS_RETURN);
+    let of_latch = assert_replays(&with_view(latch()).with_bug(Resets), ONE_LEADER);
+    assert!(of_duel.transitions.max(of_latch.transitions) < 20_000, "{of_duel}\n{of_latch}");
+}
+
 /// Counts by a timer up to its configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Counter(u32);

@@ -66,6 +66,9 @@ pub struct Case {
     pub calls: u32,
     pub budgets: Budgets,
     pub has_fair_choices: bool,
+    /// Whether the choices for messages are random, and whether those for timers are.
+    pub has_random_messages: bool,
+    pub has_random_timers: bool,
     /// Whether the nodes count their steps, which nothing reads.
     pub counts: bool,
     /// The observation of the states that a declared bound cuts off.
@@ -109,6 +112,8 @@ impl Case {
             calls: dice.below(3).into(),
             budgets,
             has_fair_choices: chooses && dice.one_in(2),
+            has_random_messages: false,
+            has_random_timers: false,
             counts: false,
             beyond_bound: None,
         }
@@ -146,6 +151,12 @@ impl Case {
             .large(|world| world);
         if self.calls > 0 {
             scenario = scenario.clients(1).calls(self.calls).workload(|_| (NodeId(0), ()));
+        }
+        if self.has_random_messages {
+            scenario = scenario.random_choices(|input| matches!(input, Recv(..)));
+        }
+        if self.has_random_timers {
+            scenario = scenario.random_choices(|input| matches!(input, Fired(_)));
         }
         if let Some(beyond) = self.beyond_bound {
             scenario = scenario.bound("the bound", move |system| observed(system) != beyond);

@@ -92,7 +92,8 @@ impl Graph {
         let mut fair = BTreeSet::new();
         for set in sets {
             let usable = in_cycles.iter().filter(|(_, offer)| offer.is_subset(&set));
-            for (members, inner) in self.components(&Vec::from_iter(usable.map(|it| it.0))) {
+            let usable = self.without_risks(usable.map(|it| it.0).collect());
+            for (members, inner) in self.components(&usable) {
                 let taken = BTreeSet::from_iter(inner.iter().filter_map(|edge| outcome(edge)));
                 if taken == set && self.is_weakly_fair(&members, &inner) {
                     fair.extend(members);
@@ -101,6 +102,36 @@ impl Graph {
         }
         fair.retain(|state| Some(self.observed[*state]) != self.beyond_bound);
         fair
+    }
+
+    /// The edges that a run can take infinitely often with a probability above 0, if it has only
+    /// these. It then has each other outcome of their draws infinitely often, and must come back.
+    fn without_risks<'a>(&self, mut edges: Vec<&'a Edge>) -> Vec<&'a Edge> {
+        loop {
+            let mut own = vec![Vec::<&Edge>::new(); self.edges.len()];
+            edges.iter().for_each(|edge| own[edge.from].push(edge));
+            let leads_back = |outcome: &Edge| {
+                let (mut seen, mut open) = (vec![false; own.len()], vec![outcome.to]);
+                while let Some(state) = open.pop().filter(|_| !seen[outcome.from]) {
+                    if !std::mem::replace(&mut seen[state], true) {
+                        open.extend(own[state].iter().map(|edge| edge.to));
+                    }
+                }
+                seen[outcome.from] && own[outcome.from].iter().any(|it| std::ptr::eq(*it, outcome))
+            };
+            let is_safe = |edge: &&Edge| {
+                let Label { event, draw, .. } = edge.label;
+                let all = self.edges[edge.from].iter();
+                let mut outcomes =
+                    all.filter(|it| (it.label.event, it.label.draw) == (event, draw));
+                draw.is_none() || outcomes.all(leads_back)
+            };
+            let safe = Vec::from_iter(edges.iter().copied().filter(is_safe));
+            if safe.len() == edges.len() {
+                return safe;
+            }
+            edges = safe;
+        }
     }
 
     /// The strongly connected components by some edges, each with the edges within it.

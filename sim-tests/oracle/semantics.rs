@@ -21,6 +21,9 @@ pub struct Label {
     pub replaced: Vec<Event>,
     /// The chosen rule, if fairness can require that.
     pub outcome: Option<usize>,
+    /// If chance picks the rule, the place of the step's message, or 0 for a timer. The steps of a
+    /// state with the same event and place are the outcomes of one draw.
+    pub draw: Option<usize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -77,7 +80,7 @@ impl State {
     fn changed(&self, event: Option<Event>, change: impl FnOnce(&mut State)) -> (Label, State) {
         let mut next = self.clone();
         change(&mut next);
-        (Label { event, replaced: Vec::new(), outcome: None }, next)
+        (Label { event, replaced: Vec::new(), outcome: None, draw: None }, next)
     }
 
     /// A step for each rule of a node, after the trigger was consumed.
@@ -85,7 +88,7 @@ impl State {
         &self,
         case: &Case,
         node: usize,
-        trigger: Trigger,
+        (trigger, place): (Trigger, usize),
         consume: &dyn Fn(&mut State),
     ) -> Steps {
         let event = Some(Event::Step(node, trigger));
@@ -93,6 +96,12 @@ impl State {
         let Some(rules) = case.rules.get(&(node, phase, trigger)) else {
             return vec![self.changed(event, consume)];
         };
+        let is_random = match trigger {
+            Trigger::Message(_) => case.has_random_messages,
+            Trigger::Timer(_) => case.has_random_timers,
+            Trigger::Call | Trigger::Boot => false,
+        };
+        let draw = is_random.then_some(place);
         let may_stay = matches!(trigger, Trigger::Message(_)) && !case.is_fifo && !case.is_timed;
         Vec::from_iter(rules.iter().enumerate().map(|(index, rule)| {
             let (_, mut next) = self.changed(event, consume);
@@ -101,7 +110,15 @@ impl State {
             let replaced = timers.map(|timer| Event::Step(node, Trigger::Timer(timer))).collect();
             let is_required =
                 case.has_fair_choices && rules.len() > 1 && (!may_stay || rule.has_effect(phase));
-            (Label { event, replaced, outcome: is_required.then_some(index) }, next)
+            (
+                Label {
+                    event,
+                    replaced,
+                    outcome: (is_required && !is_random).then_some(index),
+                    draw,
+                },
+                next,
+            )
         }))
     }
 
@@ -120,7 +137,7 @@ impl State {
                     steps.extend(self.reactions(
                         case,
                         node,
-                        Trigger::Message(flight.message),
+                        (Trigger::Message(flight.message), place),
                         &take,
                     ));
                 }
@@ -128,12 +145,12 @@ impl State {
             for timer in (0..2).filter(|timer| self.timers[node][*timer] == Some(0)) {
                 is_urgent = true;
                 let disarm = |it: &mut State| it.timers[node][timer] = None;
-                steps.extend(self.reactions(case, node, Trigger::Timer(timer as u8), &disarm));
+                steps.extend(self.reactions(case, node, (Trigger::Timer(timer as u8), 0), &disarm));
             }
             if self.phases[node] == DOWN {
-                steps.extend(self.reactions(case, node, Trigger::Boot, &|_| ()));
+                steps.extend(self.reactions(case, node, (Trigger::Boot, 0), &|_| ()));
             } else if node == 0 && self.calls > 0 {
-                steps.extend(self.reactions(case, node, Trigger::Call, &|it| it.calls -= 1));
+                steps.extend(self.reactions(case, node, (Trigger::Call, 0), &|it| it.calls -= 1));
             }
         }
         steps.extend(self.is_cut.then(|| self.changed(Some(Event::Heal), |it| it.is_cut = false)));

@@ -1,5 +1,5 @@
 //! Makes the cycle of a lasso easier to understand: adds the deliveries that its nodes ignore, and
-//! names a choice that it never makes and a state without its goal.
+//! names a choice that it never makes, the draws that it needs, and a state without its goal.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use crate::protocol::NodeId;
 use crate::world::panics::catch;
 use crate::world::{
     CALLS_RETURN, Cause, Finding, Goal, Instance, Transition, TransitionKind, Wording, World,
-    digest_of,
+    digest_of, remark_on_draws,
 };
 
 use super::evidence::{Evidence, NODES_MAX};
@@ -71,6 +71,7 @@ pub fn is_ignored(before: &World, action: &Transition, after: &World) -> bool {
 pub fn remarks(path: &Path, cycle: Option<usize>, violation: &Finding) -> Vec<String> {
     let mut lines = state_without_goal(path, violation).unwrap_or_default();
     lines.extend(cycle.and_then(|stem| omitted_choice(path, stem)));
+    lines.extend(cycle.and_then(|stem| needed_draws(path, stem, violation)));
     lines
 }
 
@@ -90,15 +91,24 @@ fn state_without_goal(path: &Path, violation: &Finding) -> Option<Vec<String>> {
     Some(std::iter::once(heading).chain(states.iter().map(|it| format!("  {it}"))).collect())
 }
 
+fn needed_draws(path: &Path, stem: usize, violation: &Finding) -> Option<String> {
+    let (first, _) = path.get(stem)?;
+    let cycle = Vec::from_iter(path[stem..].iter().filter_map(|(_, action)| action.clone()));
+    let goal = Goal::all(&first.system.instance).find(|goal| goal.name == violation.property);
+    remark_on_draws(goal, first, &cycle, stem)
+}
+
 fn omitted_choice(path: &Path, stem: usize) -> Option<String> {
     let (first, _) = path.get(stem)?;
     let cycle = Vec::from_iter(path[stem..].iter().filter_map(|(_, action)| action.clone()));
-    let class =
-        &mut |event| (!first.system.instance.has_fair_choices(event)).then(|| digest_of(&event));
+    let instance = &first.system.instance;
+    let is_declared =
+        |event| instance.has_fair_choices(event) || instance.has_random_choices(event);
+    let class = &mut |event| (!is_declared(event)).then(|| digest_of(&event));
     let (index, other) = first.omitted_outcome(&cycle, class)?;
     Some(format!(
-        "the cycle never takes another value of the choice in step {}: `{}`; if that choice is \
-         random, declare it with `.fair_choices(..)`",
+        "the cycle never takes another value of the choice in step {}: `{}`; to require each \
+         value, declare the choice with `.fair_choices(..)`",
         stem + index + 1,
         Wording::of(first).step(&path[stem + index].0, &other).sentence
     ))

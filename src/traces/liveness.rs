@@ -6,8 +6,8 @@ use std::collections::HashSet;
 
 use crate::check::space::{Resends, Space};
 use crate::world::{
-    Cause, Finding, Goal, Kind, Liveness, Node, Transition, TransitionKind, World, repeated,
-    unanswered_calls,
+    Cause, Chance, Comeback, Finding, Goal, Kind, Liveness, Node, Transition, TransitionKind,
+    World, repeated, unanswered_calls,
 };
 
 pub use super::released::analysis::{unanswered, violation};
@@ -28,11 +28,13 @@ pub(crate) fn violated_by(
 ) -> Option<Finding> {
     let last = path.len().checked_sub(1)?;
     let begin = cycle.unwrap_or(last);
+    let goal = Goal::all(&path[last].0.system.instance).find(|goal| goal.index == property);
+    let recurs = |cycle: &Path| is_fair(cycle) && repeats(cycle) && is_probable(cycle, goal);
     if path[last].0.system.instance.is_persistence(property) {
         let is_false =
             |(world, _): &(World, _)| !world.system.instance.machine.holds(property, &world.system);
         let cycle = &path[begin..];
-        let shown = cycle.iter().any(is_false) && is_fair(cycle) && repeats(cycle);
+        let shown = cycle.iter().any(is_false) && recurs(cycle);
         return shown.then(|| Finding::new(name, Cause::NoProgress, repeated(begin, last - begin)));
     }
     let stays_open = match liveness {
@@ -40,8 +42,7 @@ pub(crate) fn violated_by(
         // No state may satisfy the property after the last obligation, nor in the cycle.
         Liveness::Eventually | Liveness::LeadsTo => {
             let instance = &path[last].0.system.instance;
-            let goal = Goal::all(instance).find(|goal| goal.index == property)?;
-            path.iter().map(|it| &it.0).fold(goal, Goal::after).is_open
+            path.iter().map(|it| &it.0).fold(goal?, Goal::after).is_open
                 && path[begin..].iter().all(|it| !instance.machine.holds(property, &it.0.system))
         }
         Liveness::AlwaysReachable(mark) => {
@@ -56,7 +57,7 @@ pub(crate) fn violated_by(
         return None;
     }
     let unmarked = liveness.mark().is_none_or(|mark| !sets_mark(&path[begin..], mark));
-    let shown = stays_open && unmarked && is_fair(&path[begin..]) && repeats(&path[begin..]);
+    let shown = stays_open && unmarked && recurs(&path[begin..]);
     shown.then(|| Finding::new(name, Cause::NoProgress, repeated(begin, length)))
 }
 
@@ -71,12 +72,28 @@ pub(crate) fn livelock(path: &Path, stem: usize, name: &str) -> Option<Finding> 
     let contents = |world: &World| Vec::from_iter(world.system.nodes.iter().map(Node::contents));
     let changes = cycle.iter().any(|(world, _)| contents(world) != contents(&cycle[0].0));
     let shown = is_of_quiescence && !goes_on && changes && is_fair(cycle) && repeats(cycle);
+    let shown = shown && is_probable(cycle, None);
     shown.then(|| Finding::new(name, Cause::NeverQuiescent, "").with_cycle(stem, cycle.len() - 1))
 }
 
 /// Whether the steps of a cycle have the same results at later times.
 fn repeats(cycle: &Path) -> bool {
     !cycle.iter().any(|(world, action)| action.as_ref().is_some_and(|it| world.depends_on_time(it)))
+}
+
+/// Whether a run can stay in a cycle with a probability above 0, and miss a goal meanwhile. The
+/// cycle may be one of the world, or of a search that counts copies.
+fn is_probable(cycle: &Path, goal: Option<Goal>) -> bool {
+    let first = &cycle[0].0;
+    if !first.system.instance.declares_random_choices() {
+        return true;
+    }
+    let space = Space::with(&first.system.instance, Resends::Counted);
+    let in_world = Chance { picks_fair_choices: true, ..Chance::of(goal) };
+    let reduced = &|world| space.without_excess(world);
+    let in_search = Chance { reduced, transitions_max: 10 * STATES_MAX, ..in_world };
+    let steps = Vec::from_iter(cycle.iter().filter_map(|(_, action)| action.clone()));
+    [in_search, in_world].iter().any(|chance| chance.comeback(first, &steps) == Comeback::Certain)
 }
 
 /// Takes from the worlds of a lasso the copies that its search did not count. They pile up in the

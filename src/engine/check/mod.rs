@@ -91,7 +91,7 @@ use std::sync::atomic::AtomicBool;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Finding, Instance, Lasso, Transition, World};
+use crate::world::{Finding, Goal, Instance, Lasso, Transition, World};
 
 use reduce::{InjectedBug, Reduce, ReductionSummary};
 
@@ -337,8 +337,8 @@ pub struct SearchResult {
 /// path of any search.
 #[doc(hidden)]
 pub struct MissedGoal {
-    /// The name of the property.
-    pub property: &'static str,
+    /// The property.
+    pub goal: Goal,
     /// What the run violates, unless it is only a suspicion.
     pub violation: Option<Finding>,
     /// The start of the run.
@@ -359,7 +359,7 @@ impl MissedGoal {
 
 impl std::fmt::Debug for MissedGoal {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("MissedGoal").field("property", &self.property).finish_non_exhaustive()
+        f.debug_struct("MissedGoal").field("goal", &self.goal).finish_non_exhaustive()
     }
 }
 

@@ -221,6 +221,22 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
     }
 }
 
+impl Connected<Arc<dyn Model>> {
+    /// The protocol's own message or timer within an input, if it has one.
+    fn own_input(&self, input: Input) -> Option<Input> {
+        match input {
+            Input::Recv(from, msg) => {
+                self.values.packet(msg).payload().map(|msg| Input::Recv(from, msg))
+            }
+            Input::Fired(timer) => match self.values.alarm(timer) {
+                Alarm::Own(timer) => Some(Input::Fired(timer)),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+}
+
 #[deny(clippy::missing_trait_methods)]
 impl Model for Connected<Arc<dyn Model>> {
     forward_settings!();
@@ -303,17 +319,11 @@ impl Model for Connected<Arc<dyn Model>> {
     }
 
     fn is_fair(&self, input: Input) -> bool {
-        let own = match input {
-            Input::Recv(from, msg) => {
-                self.values.packet(msg).payload().map(|msg| Input::Recv(from, msg))
-            }
-            Input::Fired(timer) => match self.values.alarm(timer) {
-                Alarm::Own(timer) => Some(Input::Fired(timer)),
-                _ => None,
-            },
-            _ => None,
-        };
-        own.is_some_and(|input| self.inner.is_fair(input))
+        self.own_input(input).is_some_and(|input| self.inner.is_fair(input))
+    }
+
+    fn is_random(&self, input: Input) -> bool {
+        self.own_input(input).is_some_and(|input| self.inner.is_random(input))
     }
 
     fn msg_types(&self, msg: Msg) -> u64 {

@@ -20,8 +20,8 @@ pub type Rename = Arc<dyn Fn(&dyn Handlers, &Values, Sort, u32, &Renaming) -> u3
 /// Whether the reply to an operation means an unknown outcome.
 type IsUnknown = Arc<dyn Fn(&dyn Any, &dyn Any) -> bool + Send + Sync>;
 
-/// Whether the choices of the steps with an input are fair.
-type IsFair = Arc<dyn Fn(&Values, Input) -> bool + Send + Sync>;
+/// Whether a declaration covers the choices of the steps with an input.
+pub type InputTest = Arc<dyn Fn(&Values, Input) -> bool + Send + Sync>;
 
 /// The lane of a message.
 type LaneOf = Arc<dyn Fn(&dyn Any) -> u32 + Send + Sync>;
@@ -75,7 +75,8 @@ pub struct Hooks {
     pub is_rare: Option<Predicate>,
     /// The named faults that are timers, each with the test for its timers.
     pub fault_timers: Vec<(NamedFault, Predicate)>,
-    pub fair_inputs: Vec<IsFair>,
+    pub fair_inputs: Vec<InputTest>,
+    pub random_inputs: Vec<InputTest>,
     pub lane: Option<LaneOf>,
     pub unknown_replies: Vec<IsUnknown>,
     /// Whether no power loss can change the files of a disk, if the scenario has files.

@@ -14,7 +14,7 @@ use crate::world::{
 
 use super::clock::Clock;
 use super::connected;
-use super::definition::{Codecs, Definition, home, node_count};
+use super::definition::{Codecs, Definition, InputTest, home, node_count};
 use super::handlers::Handlers;
 use super::interned::Interned;
 use super::live::Live;
@@ -54,6 +54,12 @@ impl Interned {
         Interned { repeated: Arc::default(), ..self.clone() }
     }
 
+    /// A test that panics declares nothing, which can't turn a violation into a pass.
+    fn is_declared(&self, tests: &[InputTest], input: Input) -> bool {
+        let mut tests = tests.iter();
+        tests.any(|test| catch(|| by(Author::Scenario, || test(&self.values, input))) == Ok(true))
+    }
+
     fn codecs(&self) -> &Codecs {
         let codecs = self.definition.hooks.codecs.as_ref();
         codecs.expect("who runs a protocol asked whether it is deployable")
@@ -81,11 +87,11 @@ impl Model for Interned {
     }
 
     fn is_fair(&self, input: Input) -> bool {
-        let mut tests = self.definition.hooks.fair_inputs.iter();
-        // A test that panics declares nothing, which can't turn a violation into a pass.
-        tests.any(|is_fair| {
-            catch(|| by(Author::Scenario, || is_fair(&self.values, input))) == Ok(true)
-        })
+        self.is_declared(&self.definition.hooks.fair_inputs, input) || self.is_random(input)
+    }
+
+    fn is_random(&self, input: Input) -> bool {
+        self.is_declared(&self.definition.hooks.random_inputs, input)
     }
 
     fn node_roles(&self) -> Vec<Option<String>> {

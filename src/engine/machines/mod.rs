@@ -25,7 +25,7 @@ mod table;
 mod values;
 
 pub use definition::{
-    Attempts, Codec, Codecs, Definition, Hooks, Rename, Requirement, home, node_count,
+    Attempts, Codec, Codecs, Definition, Hooks, InputTest, Rename, Requirement, home, node_count,
 };
 pub use handlers::{
     Condition, Evaluation, Handlers, Interning, LiveNodes, LiveState, NodeState, States, Step,

@@ -56,10 +56,10 @@ pub use base::{
     Numbered, Op, Property, Random, Ret, Sort, State, Timer, WELL_FORMED, digest_of, keep_copies,
     panics, repeated, timelock, with_answers,
 };
-pub(crate) use liveness::Outlook;
 pub use liveness::{GrowingNumber, Growth};
 #[doc(hidden)]
-pub use liveness::{Lasso, Recurrence};
+pub use liveness::{Lasso, Recurrence, remark_on_draws};
+pub(crate) use liveness::{Outlook, Shapes};
 #[doc(hidden)]
 pub use properties::{AtQuiescence, Evaluator, RunEvidence, no_time_passed};
 pub use properties::{Evaluations, PropertyEvidence, Unit};
@@ -76,8 +76,8 @@ pub use settings::{
 pub use settings::{BadParam, Clocks, Ignored, InFlight, Link, Links, Settings};
 #[doc(hidden)]
 pub use state::{
-    Armed, Calls, Component, Departure, Draws, Fate, Ghosts, Goal, InFlightMessage, LinkTimes,
-    Offer, PendingState, Place, Topic, World, goes_after, is_newest,
+    Armed, Calls, Chance, Comeback, Component, Departure, Draws, Fate, Ghosts, Goal,
+    InFlightMessage, LinkTimes, Offer, PendingState, Place, Topic, World, goes_after, is_newest,
 };
 pub(crate) use state::{Probe, discard_undeliverable, stays_behind};
 pub use step::CrashPoint;

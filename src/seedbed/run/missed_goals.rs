@@ -99,7 +99,7 @@ impl AnyScenario {
                 growth: growth.clone(),
                 trace,
                 cycle: lasso.cycle?,
-                lines: lasso.listed(&worlds[0], 0),
+                lines: lasso.listed(goal, &worlds[0], 0),
             }));
         }
         let file = Trace::new(&self.name, "check", instance.settings(), trace).with(|it| {

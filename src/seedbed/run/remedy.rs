@@ -62,6 +62,9 @@ impl AnyScenario {
     /// The remedies for a test, as code.
     pub(crate) fn remedies_in_code(&self, report: &Report) -> Vec<String> {
         let mut remedies = Vec::new();
+        if is_too_large(report) && !self.instantiate(&report.settings).has_bound() {
+            remedies.push("if a counter grows for ever, cut it off with `.bound(..)`".to_owned());
+        }
         if let Some(lower) = is_too_large(report).then(|| self.lowered(&report.settings)).flatten()
         {
             // The first `large` replaces the default, which multiplies the calls and the budgets.

@@ -29,17 +29,17 @@ pub struct SuspectedLivelock {
 impl SuspectedLivelock {
     /// The suspicion that a search has raised; `None` if its run is a violation.
     pub(super) fn of(run: &MissedGoal) -> Option<SuspectedLivelock> {
-        let MissedGoal { property, first, lasso, .. } = run;
+        let MissedGoal { goal, first, lasso, .. } = run;
         let Recurrence::Shape(growth) = &lasso.recurrence else { return None };
         let instance = &first.system.instance;
         let given = run.beginning();
         let earlier = given.len() - 1;
         Some(SuspectedLivelock {
-            property,
+            property: goal.name,
             growth: growth.clone(),
             trace: instance.stored_steps(&[&given[..], &lasso.actions].concat()),
             cycle: earlier + lasso.cycle?,
-            lines: lasso.listed(first, earlier),
+            lines: lasso.listed(*goal, first, earlier),
         })
     }
 }

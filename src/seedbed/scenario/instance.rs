@@ -217,6 +217,7 @@ fn built(mut scenario: Box<dyn Draft>, mut annotations: Annotations) -> Arc<Inst
     annotations.final_calls_may_fail = declared.final_calls_may_fail || expects_other;
     annotations.persistence = outline.persistence;
     annotations.view = declared.view.clone();
+    annotations.declares_random_choices = !declared.hooks.random_inputs.is_empty();
     annotations.bounds = declared.bounds.clone();
     annotations.lacks_final_calls = declared.final_calls.is_some() && final_calls.is_empty();
     let layers = declared.layers(&params);

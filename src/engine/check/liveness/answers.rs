@@ -8,7 +8,7 @@
 //! bottom component of the graph is, and none of its states has an irreversible step. To find out
 //! whether there is one, a search may therefore stop at the first such step. Most states have one.
 //!
-//! What follows a state beyond a declared bound is not known, so no state is stuck that reaches one.
+//! What follows a state beyond a declared bound is unknown, so no state that reaches one is stuck.
 
 use crate::check::expand::bound::{BoundCache, Side};
 use crate::check::expand::cache::TransitionInfo;

@@ -16,8 +16,8 @@ use crate::world::{
 const ROUNDS_TO_HOLD: usize = 8;
 const ROUNDS_TO_HOLD_IN_SAMPLE: usize = 64;
 
-/// The number of searches of other schedules.
-const SAMPLE: usize = 24;
+/// The most searches of other schedules for one list of states.
+pub const SAMPLE: usize = 24;
 
 /// What the runs from some states show about a goal, unless all of them reach it.
 pub enum Sighting {
@@ -37,11 +37,13 @@ pub fn digest(shared: &Shared, packed: &[u8]) -> u64 {
     digest_of(&Vec::from_iter(parts.chain(flights)))
 }
 
-/// What becomes of a goal that is owed in these states. The first run that misses it counts.
+/// What becomes of a goal that is owed in these states. The first run that misses it counts. Other
+/// schedules are searched `searches` times.
 pub fn first_sighting(
     shared: &Shared,
     goal: Goal,
     packed_states: &[&[u8]],
+    searches: usize,
 ) -> Result<Option<Sighting>, Stop> {
     let world_at = |index: usize| {
         let mut world = shared.world_of(packed_states[index]);
@@ -49,16 +51,24 @@ pub fn first_sighting(
         world.waiting.flights.retain(|flight| !flight.wait.stands());
         world
     };
-    sighting_in(shared, Goal { is_open: true, ..goal }, packed_states.len(), &world_at)
+    let states = States { count: packed_states.len(), world_at: &world_at };
+    sighting_in(shared, Goal { is_open: true, ..goal }, states, searches)
+}
+
+/// A list of states whose worlds are made only when they are needed.
+struct States<'a> {
+    count: usize,
+    world_at: &'a dyn Fn(usize) -> World,
 }
 
 fn sighting_in(
     shared: &Shared,
     goal: Goal,
-    count: usize,
-    world_at: &dyn Fn(usize) -> World,
+    States { count, world_at }: States<'_>,
+    searches: usize,
 ) -> Result<Option<Sighting>, Stop> {
-    let sample = || (0..SAMPLE).map(|turn| turn * count / SAMPLE).filter(|index| *index < count);
+    let sample =
+        || (0..searches).map(|turn| turn * count / searches).filter(|index| *index < count);
     let mut longer = Vec::from_iter(sample().filter(|_| goal.is_persistence));
     longer.dedup();
     let each = (0..count).map(|index| (index, ROUNDS_TO_HOLD));
@@ -93,8 +103,8 @@ pub fn confirmed(
     let Some(Stem { start, first, steps, last, goals }) = Stem::of(shared, goal, path) else {
         return Ok(None);
     };
-    let Some(Sighting::Missed(_, lasso)) = sighting_in(shared, goals.last, 1, &|_| last.clone())?
-    else {
+    let end = States { count: 1, world_at: &|_| last.clone() };
+    let Some(Sighting::Missed(_, lasso)) = sighting_in(shared, goals.last, end, SAMPLE)? else {
         return Ok(None);
     };
     let mut lasso = goals.first.shortened(&first, lasso.after(&steps));
@@ -110,7 +120,7 @@ pub fn confirmed(
         lasso = Lasso { cycle: None, recurrence: Recurrence::Exact, ..lasso };
         violation = Some(finding);
     }
-    Ok(Some(MissedGoal { property: goal.name, violation, start, first, lasso }))
+    Ok(Some(MissedGoal { goal, violation, start, first, lasso }))
 }
 
 /// The run of the world that a path of a search stands for.

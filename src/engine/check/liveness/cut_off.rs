@@ -49,7 +49,7 @@ pub fn objection<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<
             (u64::from(depths[*state as usize]), continued::digest(shared, graph.packed(*state)))
         });
         let packed_states = Vec::from_iter(owing.iter().map(|state| graph.packed(*state)));
-        match continued::first_sighting(shared, goal, &packed_states)? {
+        match continued::first_sighting(shared, goal, &packed_states, continued::SAMPLE)? {
             Some(Sighting::Missed(index, _)) => {
                 let path = checker.owing_path_to(owing[index]);
                 let run = path.map(|path| continued::confirmed(shared, goal, &path)).transpose()?;

@@ -1,8 +1,13 @@
-//! Fair choices on the graph of all states.
+//! Fair and random choices on the graph of all states.
 //!
 //! A run that stays in a component can't keep having an event in a state where that offers an
 //! outcome which the component lacks. So these edges are *banned*. Without them the component may
 //! fall apart, and its parts are examined again, as in the emptiness check of a Streett automaton.
+//!
+//! An event with random choices is banned in each state where one of its outcomes leaves the
+//! component, since a run that keeps having it there leaves with probability 1. What remains are
+//! the maximal *end components* of a Markov decision process. A scheduler can keep a run in one for
+//! ever, and take each of its edges infinitely often.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -19,7 +24,8 @@ impl Banned {
     /// The bans for the cycles through states that are `inside`, along edges that `goes` accepts.
     pub fn of(graph: &Graph<'_>, inside: &[bool], goes: &dyn Fn(&Edge) -> bool) -> Banned {
         let mut banned = Banned::default();
-        while graph.fairness.has_fair_choices() {
+        let random = graph.random_events();
+        while graph.fairness.has_fair_choices() || !random.is_empty() {
             let goes = |from: State, edge: &Edge| goes(edge) && !banned.has(graph, from, edge);
             let (mut new, mut is_member) = (Vec::new(), vec![false; inside.len()]);
             let examine = |members: &[State]| {
@@ -33,8 +39,15 @@ impl Banned {
                     inner.iter().filter_map(|(_, it)| graph.fairness.outcome(it.step)),
                 );
                 for (from, edge) in inner {
-                    if offered(graph, from, edge).any(|outcome| !taken.contains(&outcome)) {
-                        new.extend(graph.fairness.obligation(edge.step).map(|event| (from, event)));
+                    let Some(event) = graph.fairness.obligation(edge.step) else { continue };
+                    let leaves = |other: &Edge| !is_member[other.to as usize] || !goes(from, other);
+                    // The graph lacks the outcomes that its space holds back.
+                    let may_leave =
+                        || graph.holds_back(from, event) || siblings(graph, from, edge).any(leaves);
+                    if offered(graph, from, edge).any(|outcome| !taken.contains(&outcome))
+                        || random.contains(&event) && may_leave()
+                    {
+                        new.push((from, event));
                     }
                 }
                 members.iter().for_each(|state| is_member[*state as usize] = false);
@@ -54,11 +67,15 @@ impl Banned {
     }
 }
 
+/// The edges of a state that have the event of one of them.
+fn siblings<'g>(graph: &'g Graph<'_>, from: State, edge: &Edge) -> impl Iterator<Item = &'g Edge> {
+    let (fairness, event) = (&graph.fairness, graph.fairness.obligation(edge.step));
+    graph.edges(from).iter().filter(move |it| fairness.obligation(it.step) == event)
+}
+
 /// The outcomes of fair choices that the event of an edge has in its state.
 fn offered(graph: &Graph<'_>, from: State, edge: &Edge) -> impl Iterator<Item = Outcome> {
-    let (fairness, event) = (&graph.fairness, graph.fairness.obligation(edge.step));
-    let siblings = graph.edges(from).iter().filter(move |it| fairness.obligation(it.step) == event);
-    siblings.filter_map(|it| fairness.outcome(it.step))
+    siblings(graph, from, edge).filter_map(|it| graph.fairness.outcome(it.step))
 }
 
 /// The outcomes that a cycle from `begin` is offered, and does not take.

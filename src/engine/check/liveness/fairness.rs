@@ -65,6 +65,11 @@ impl Fairness {
         })
     }
 
+    /// All obligations so far.
+    pub fn all(&self) -> impl Iterator<Item = Obligation> {
+        (0..self.actions.len() as u32).map(Obligation)
+    }
+
     pub fn action(&self, obligation: Obligation) -> TransitionKind {
         self.actions[obligation.0 as usize]
     }

@@ -5,7 +5,7 @@
 //! edge takes 12 bytes.
 
 use std::cell::RefCell;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::ops::Range;
 
 use crate::check::bfs::{Sink, Worker as Expands};
@@ -182,6 +182,17 @@ impl<'a> Graph<'a> {
             let obligation = self.fairness.obligation_of(action.kind);
             self.held_back.entry(state).or_default().push(obligation);
         }
+    }
+
+    /// Whether the space holds back some step of an event in a state.
+    pub fn holds_back(&self, state: State, event: Obligation) -> bool {
+        self.held_back.get(&state).is_some_and(|events| events.contains(&event))
+    }
+
+    /// The events whose choices the scenario declares random.
+    pub fn random_events(&self) -> HashSet<Obligation> {
+        let (instance, fairness) = (&self.shared.instance, &self.fairness);
+        fairness.all().filter(|it| instance.has_random_choices(fairness.action(*it))).collect()
     }
 
     /// Whether a state has no edges only because it lies beyond the declared bound.

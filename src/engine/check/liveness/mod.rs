@@ -10,7 +10,7 @@
 //! The `graph` of all states is built only for a counterexample to a liveness property, for
 //! livelocks, and for the property `always_reachable`. There `lasso` finds a shortest stem and a
 //! cycle. The graph knows states by their `numbering`. Only the graph knows `fair_choices`, so
-//! it is also built for a property that holds only with them.
+//! it is also built for a property that holds only with fair or random choices.
 //!
 //! A declared bound needs the graph, too. That tells which `cut_off` states owe a goal, and these
 //! are `continued` in the interpreter.

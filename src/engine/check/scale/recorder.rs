@@ -279,6 +279,7 @@ impl Model for Recorder {
     }
 
     delegate! {
+        fn is_random(input: Input) -> bool;
         fn compare(sort: Sort, one: u32, other: u32) -> Ordering;
         fn same_kind(sort: Sort, one: u32, other: u32) -> bool;
         fn renamed(sort: Sort, number: u32, by: &Renaming) -> u32;

@@ -87,7 +87,8 @@ impl Search<'_> {
             Objection::Undecided(reason) => incomplete(Stop::Undecided(reason)),
             Objection::Vacuous(property) => {
                 let reason = format!(
-                    "the bound cuts off every run before the goal of \"{property}\": raise the bound"
+                    "the bound cuts off every run before the goal of \"{property}\": raise the \
+                     bound"
                 );
                 Conclusion::without_path(CheckOutcome::Vacuous { reason })
             }

@@ -1,4 +1,5 @@
-//! One search: the loop over its levels, which finds the violations in each of them.
+//! One search: the loop over its levels, which finds the violations in each of them. It also
+//! notices a short cycle of `views`.
 //!
 //! After the last level come the states that the `bound` has cut off, the `zeno` states, the
 //! properties of `whole_runs`, and the `evidence` of a pass. The `conclusion` has the verdict and
@@ -9,6 +10,7 @@ mod conclusion;
 mod evidence;
 mod pile_up;
 mod states;
+mod views;
 mod whole_runs;
 mod zeno;
 
@@ -41,6 +43,7 @@ use super::worker::Worker;
 use super::{CheckOptions, CheckOutcome, MissedGoal, SearchResult, Watch, passes};
 use conclusion::{Conclusion, Levels};
 use pile_up::Inboxes;
+use views::Views;
 use whole_runs::UNCHECKED;
 
 pub use bound::CutOff;
@@ -73,6 +76,7 @@ struct Search<'a> {
     /// The initial states.
     starts: Vec<World>,
     inboxes: Inboxes,
+    views: Vec<Views>,
     /// The order of the budgets, if subsumed states are skipped.
     larger_budgets: Option<LargerBudgets>,
     /// Whether every state was explored.
@@ -228,6 +232,7 @@ impl<'a> Search<'a> {
             represented: Counts::default(),
             starts,
             inboxes: Inboxes::default(),
+            views: Views::all(shared, scale),
             larger_budgets: subsumes(&shared.space, &options, scale).then(LargerBudgets::default),
             exhausted: false,
             cut_off: CutOff::default(),
@@ -287,7 +292,11 @@ impl<'a> Search<'a> {
                 return Levels::Stopped(reason);
             }
             let is_done = !self.peers.scale.all(self.bfs.is_done()).contains(&false);
-            let mut is_endless = || self.endless_queue().or_else(|| self.pile_up(by_fingerprint));
+            let mut is_endless = || {
+                self.endless_queue()
+                    .or_else(|| self.repeated_view())
+                    .or_else(|| self.pile_up(by_fingerprint))
+            };
             let queue = if is_done { None } else { is_endless() };
             let obstacle = || Some(Stop::Undecided(self.proof_only_obstacle(is_done)?.to_owned()));
             if let Some(reason) = queue.or_else(obstacle) {

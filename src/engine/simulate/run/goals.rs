@@ -152,7 +152,7 @@ impl Simulator {
         };
         let place = step.map_or("the last step".to_owned(), |step| format!("step {step}"));
         let mut lines = vec![growth.suspicion(goal.name), format!("after {place} of this seed:")];
-        lines.extend(lasso.listed(first, step.unwrap_or(0)));
+        lines.extend(lasso.listed(goal, first, step.unwrap_or(0)));
         self.run.undecided = Some(lines.join("\n    "));
     }
 }

@@ -1,10 +1,11 @@
 //! A fair run that misses a goal.
 
 use crate::world::base::{Cause, Finding};
-use crate::world::state::World;
+use crate::world::state::{Goal, World};
 use crate::world::step::Transition;
 use crate::world::text::Wording;
 
+use super::draws::remark_on_draws;
 use super::growth::Growth;
 
 /// The most steps of a stem, and of a cycle, that a suspicion lists.
@@ -64,14 +65,17 @@ impl Lasso {
         Finding::new(property, Cause::NoProgress, reason)
     }
 
-    /// A line for each step of this run from a world, which comes after `earlier` steps.
-    pub fn listed(&self, first: &World, earlier: usize) -> Vec<String> {
+    /// A line for each step of this run from a world, which comes after `earlier` steps. A last
+    /// line says if the run misses the goal only with certain draws.
+    pub fn listed(&self, goal: Goal, first: &World, earlier: usize) -> Vec<String> {
         let (wording, stem) = (Wording::of(first), self.cycle.unwrap_or(self.actions.len()));
         let (mut world, mut lines) = (first.clone(), Vec::new());
+        let mut remark = None;
         let listed = stem.saturating_sub(STEPS_LISTED)..stem + STEPS_LISTED;
         for (index, action) in self.actions.iter().enumerate() {
             if index == stem {
                 lines.push("      the following steps repeat, with other numbers:".to_owned());
+                remark = remark_on_draws(Some(goal), &world, &self.actions[stem..], earlier + stem);
             }
             if listed.contains(&index) {
                 let sentence = wording.step(&world, action).sentence;
@@ -81,6 +85,7 @@ impl Lasso {
             }
             world.execute(action).expect("a lasso is a run");
         }
+        lines.extend(remark.map(|remark| format!("  {remark}")));
         lines
     }
 }

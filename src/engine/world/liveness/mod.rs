@@ -8,8 +8,10 @@
 //! many times in the real world, and the `growth` names the numbers that this changes. That proves
 //! nothing, since a counter may have a bound that is still further away. So the result is only a
 //! suspicion, unless the scenario declares a view that repeats. Paths come from the fair rounds,
-//! and from a random `search`.
+//! and from a random `search`. A cycle with random choices counts only if a run can stay in it
+//! after other `draws`.
 
+mod draws;
 mod growth;
 mod lasso;
 mod path;
@@ -18,8 +20,10 @@ mod rounds;
 mod search;
 mod shapes;
 
+pub use draws::remark_on_draws;
 pub use growth::{GrowingNumber, Growth};
 pub use lasso::{Lasso, Recurrence};
+pub(crate) use shapes::Shapes;
 
 use seedbed_support::plural::counted;
 
@@ -108,8 +112,9 @@ impl Goal {
             Continuation::Flooded => Outlook::Suspect("ever more messages are in flight".into()),
             Continuation::Undecided(reason) => Outlook::Undecided(reason),
         };
-        // A goal that has to persist must do so with each choice.
-        let outcomes_max = if self.is_persistence { u32::MAX } else { OUTCOMES_MAX };
+        // A goal that has to persist must do so with each choice, and a search lists all anyway.
+        let lists_all = self.is_persistence || origin != Origin::Seed;
+        let outcomes_max = if lists_all { u32::MAX } else { OUTCOMES_MAX };
         match with_choices_up_to(outcomes_max, outlook) {
             Err(Outlook::Missed(_)) => Outlook::Undecided("a step has too many choices"),
             Ok(outlook) | Err(outlook) => outlook,

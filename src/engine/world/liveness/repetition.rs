@@ -6,10 +6,11 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::world::base::digest_of;
-use crate::world::state::{Draws, Goal, Offer, World, with_choices_up_to};
+use crate::world::state::{Chance, Comeback, Draws, Goal, Offer, World, with_choices_up_to};
 use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::Instance;
 
+use super::draws;
 use super::growth::{Growth, counts_down};
 use super::lasso::{Lasso, Recurrence};
 use super::shapes::{Keys, Shapes};
@@ -96,7 +97,8 @@ impl Repeater {
         if let Some(begin) = earlier.iter().position(|world| world == last) {
             let (stem, entry) = (begin * cycle.len(), &worlds[begin]);
             let is_real = entry.is_timeless(&actions[stem..], goal)
-                && entry.is_fair_to_choices(&actions[stem..]);
+                && entry.is_fair_to_choices(&actions[stem..])
+                && self.can_stay(entry, goal, &actions[stem..]);
             return is_real.then_some(Lasso {
                 actions,
                 cycle: Some(stem),
@@ -129,7 +131,10 @@ impl Repeater {
     /// Repeats a cycle many times, or until a world repeats.
     fn repeat(&mut self, first: &World, mut goal: Goal, cycle: &[Transition]) -> Option<Run> {
         self.steps += cycle.len();
-        if cycle.iter().any(Transition::is_fault) || self.omits_outcome(first, cycle, &[]) {
+        if cycle.iter().any(Transition::is_fault)
+            || self.omits_outcome(first, cycle, &[])
+            || !self.can_stay(first, goal, cycle)
+        {
             return None;
         }
         let patterns = self.patterns(first, cycle)?;
@@ -181,6 +186,17 @@ impl Repeater {
         (owed.is_empty() && goal.is_missed_in(are_open.into_iter())).then_some(())
     }
 
+    /// Whether a run can stay in a cycle with a probability above 0.
+    fn can_stay(&mut self, first: &World, goal: Goal, cycle: &[Transition]) -> bool {
+        if !first.system.instance.declares_random_choices() {
+            return true;
+        }
+        let (comeback, transitions) =
+            draws::comeback(Chance::of(Some(goal)), &mut self.shapes, first, cycle);
+        self.steps += transitions;
+        comeback == Comeback::Certain
+    }
+
     /// Whether a repetition of a cycle omits an outcome of a fair choice. Events of one shape count
     /// as one, unless they differ in a number that is the same in the repetition `before`, such as
     /// that of a timer.
@@ -193,8 +209,11 @@ impl Repeater {
         let earlier: HashMap<_, _> =
             cycle.iter().zip(before).map(|(now, then)| (now.kind, then.kind)).collect();
         let class = &mut |event| {
-            let is_fair =
-                self.choices == Choices::AllFair || first.system.instance.has_fair_choices(event);
+            let instance = &first.system.instance;
+            let is_fair = match self.choices {
+                Choices::AsDeclared => instance.has_fair_choices(event),
+                Choices::AllFair => !instance.has_random_choices(event),
+            };
             is_fair.then(|| {
                 let shape = self.shapes.of_event(event);
                 let old = earlier.get(&event).map(|it| self.shapes.of_event(*it).numbers);

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use crate::protocol::NodeId;
 use crate::world::base::panics::{Author, by};
 use crate::world::base::{Digest, Numbered, digest_of};
 use crate::world::state::World;
@@ -51,7 +52,7 @@ impl Keys {
 }
 
 /// The shapes of the values of one instance.
-pub(super) struct Shapes {
+pub(crate) struct Shapes {
     pub instance: Arc<Instance>,
     /// By the sort and the id of a value.
     known: HashMap<(u8, u32), Shape>,
@@ -68,7 +69,7 @@ impl Shapes {
     }
 
     /// The shape of an event: its nodes, and the shape of its message or timer.
-    pub fn of_event(&mut self, event: TransitionKind) -> Shape {
+    pub(super) fn of_event(&mut self, event: TransitionKind) -> Shape {
         let (sender, node, shape) = match event {
             TransitionKind::Deliver(from, to, msg) => (Some(from), to, self.of(msg)),
             TransitionKind::Fire(node, timer) => (None, node, self.of(timer)),
@@ -77,7 +78,7 @@ impl Shapes {
         Shape { digest: digest_of(&(sender, node, shape.digest)), ..shape.clone() }
     }
 
-    pub fn keys(&mut self, world: &World) -> Keys {
+    pub(super) fn keys(&mut self, world: &World) -> Keys {
         let World { system, waiting } = world;
         // The order of pending events may depend on their numbers, so their digests are added.
         let mut pending = 0_u64;
@@ -97,6 +98,19 @@ impl Shapes {
         let view = view.map(|view| digest.finish() ^ by(Author::Scenario, || view(system)));
         self.of_nodes(world).hash(&mut digest);
         Keys { shape: digest.finish(), view }
+    }
+
+    /// A digest of a node's status, and of the shapes of its timers and of the messages to it.
+    pub fn of_pending_at(&mut self, world: &World, node: NodeId) -> u64 {
+        let mut pending = digest_of(&world.system.node(node).status);
+        for flight in world.waiting.flights.iter().filter(|it| it.to == node && !it.wait.stands()) {
+            let own = (flight.from, self.of(flight.msg).digest, flight.wait);
+            pending = pending.wrapping_add(digest_of(&own));
+        }
+        for armed in world.waiting.timers_of(node) {
+            pending = pending.wrapping_add(digest_of(&(self.of(armed.timer).digest, armed.wait)));
+        }
+        pending
     }
 
     /// A digest of the shapes of the nodes' states and disks.

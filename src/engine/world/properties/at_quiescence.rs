@@ -49,6 +49,13 @@ fn flooded(property: &str) -> String {
     )
 }
 
+fn repeats_by_chance(property: &str) -> String {
+    format!(
+        "{property}: the fair rounds repeat a cycle that random choices may leave, because they \
+         take the values in turn: state the property with `eventually_always`"
+    )
+}
+
 impl Evaluator {
     /// Runs the world to quiescence, unless a client goes on, and judges that state.
     #[doc(alias = "quiescence")]
@@ -83,6 +90,7 @@ impl Evaluator {
         match self.flood.get() {
             Some(flood) => flood.clone(),
             None if doubts.contains(&stopped_clocks) => stopped_clocks,
+            None if doubts.contains(&repeats_by_chance(property)) => repeats_by_chance(property),
             None => {
                 let steps = self.instance.steps_to_settle().map(|it| format!(" or {it} steps"));
                 unsettled_after(property, self.instance.rounds_to_settle())
@@ -121,9 +129,18 @@ impl Evaluator {
                 return result;
             }
         }
-        match self.rest_with_stopped_clocks(world, first) {
+        let result = match self.rest_with_stopped_clocks(world, first) {
             AtQuiescence::Breaks(_) if world.system.may_depend_on_time() => {
                 self.rest_with_running_clocks(world, first)
+            }
+            result => result,
+        };
+        match result {
+            AtQuiescence::Breaks(Finding { cause: Cause::NeverQuiescent, .. })
+                if world.may_repeat_by_chance() =>
+            {
+                self.note_doubt(repeats_by_chance(first));
+                AtQuiescence::Unsettled(first)
             }
             result => result,
         }

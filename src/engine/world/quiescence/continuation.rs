@@ -2,9 +2,11 @@
 //!
 //! The rounds are those that lead to quiescence, but the nodes may change for ever. The clocks keep
 //! running and the budgets stay as they are, so the actions are a run of the world itself.
+//! Random choices are drawn here, because two nodes that take their values in turn stay in step.
 
 use crate::protocol::NodeId;
-use crate::world::state::{Draws, Goal, World};
+use crate::world::base::{Random, digest_of};
+use crate::world::state::{Chance, Comeback, Draws, Goal, World};
 use crate::world::step::{Transition, TransitionKind};
 
 use super::interpreter::{Interpreter, Point, Uncached};
@@ -62,9 +64,25 @@ struct Watching {
     actions: Vec<Transition>,
     /// The number of actions before the latest state in which the goal was false.
     last_false: Option<usize>,
+    /// The source of the draws, if the scenario has random choices.
+    random: Option<Random>,
 }
 
 impl Watching {
+    /// Keeps one outcome of each event with random choices.
+    fn draw(&mut self, world: &World, actions: &mut Vec<Transition>) {
+        let Some(random) = &mut self.random else { return };
+        let mut kept = Vec::new();
+        for outcomes in actions.chunk_by(|one, other| one.kind == other.kind) {
+            if outcomes.len() > 1 && world.system.instance.has_random_choices(outcomes[0].kind) {
+                kept.push(outcomes[random.below(outcomes.len())].clone());
+            } else {
+                kept.extend_from_slice(outcomes);
+            }
+        }
+        *actions = kept;
+    }
+
     fn evaluate(&mut self, world: &World) {
         if self.has_reached_goal() {
             return;
@@ -78,6 +96,20 @@ impl Watching {
     /// Whether no later state matters.
     fn has_reached_goal(&self) -> bool {
         !self.goal.is_open && !self.goal.is_persistence
+    }
+
+    /// What a run shows that has ended without a cycle. Its `second_half` begins after this many
+    /// actions.
+    fn without_cycle(self, second_half: usize, rounds: Vec<usize>) -> Continuation {
+        if self.has_reached_goal() {
+            Continuation::Holds
+        } else if self.goal.reads_clock {
+            Continuation::Undecided("its goal reads a clock")
+        } else if self.was_false_since(second_half) {
+            Continuation::Endless { actions: self.actions, rounds }
+        } else {
+            Continuation::HoldsSoFar
+        }
     }
 
     fn was_false_since(&self, actions: usize) -> bool {
@@ -94,12 +126,14 @@ impl Interpreter for Watching {
     ) -> Option<Transition> {
         let no_op = self.steps.deliveries(world, n, actions);
         actions.retain(|action| !action.is_fault());
+        self.draw(world, actions);
         no_op.or_else(|| actions.is_empty().then(|| world.no_op_delivery_at(n)).flatten())
     }
 
     fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Transition>) {
         self.steps.firings(world, node, actions);
         actions.retain(|action| !action.is_fault());
+        self.draw(world, actions);
     }
 
     fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
@@ -133,7 +167,8 @@ impl World {
     /// What one fair run from this world shows about a goal, which may panic.
     pub(crate) fn continuation(&self, goal: Goal, origin: Origin) -> Continuation {
         let (steps, actions) = Default::default();
-        let mut watching = Watching { steps, goal, actions, last_false: None };
+        let random = self.system.instance.declares_random_choices().then(|| Random::new(0));
+        let mut watching = Watching { steps, goal, actions, last_false: None, random };
         watching.evaluate(self);
         let mut run = Settling::new(self.clone(), watching);
         // With a path, the actions name all their choices.
@@ -170,15 +205,22 @@ impl World {
                 && *next_choice == run.scheduler.next_choice
                 && earlier.is_timeless(&actions[*stem..], goal)
             {
+                let cycle = &actions[*stem..];
                 if !run.interpreter.was_false_since(*stem) {
-                    return Continuation::Holds;
+                    if earlier.has_all_draws(cycle) {
+                        return Continuation::Holds;
+                    }
                 } else if run.interpreter.goal.reads_clock {
                     break;
-                } else if !earlier.is_fair_to_choices(&actions[*stem..]) {
+                } else if !earlier.is_fair_to_choices(cycle) {
                     return Continuation::Undecided("the rounds omit an outcome of a fair choice");
+                } else if Chance::of(Some(goal)).comeback(earlier, cycle) == Comeback::Certain {
+                    let cycle = (*stem < actions.len()).then_some(*stem);
+                    return Continuation::Violated { actions: run.interpreter.actions, cycle };
+                } else {
+                    // The state has come again by chance, and further draws may reach the goal.
+                    snapshot = None;
                 }
-                let cycle = (*stem < actions.len()).then_some(*stem);
-                return Continuation::Violated { actions: run.interpreter.actions, cycle };
             }
             if round == 0 || round.is_power_of_two() {
                 second_half = actions.len();
@@ -192,15 +234,14 @@ impl World {
                 Err(_) => return Continuation::Undecided("time does not advance"),
             }
         }
-        if run.interpreter.has_reached_goal() {
-            Continuation::Holds
-        } else if run.interpreter.goal.reads_clock {
-            Continuation::Undecided("its goal reads a clock")
-        } else if run.interpreter.was_false_since(second_half) {
-            Continuation::Endless { actions: run.interpreter.actions, rounds }
-        } else {
-            Continuation::HoldsSoFar
-        }
+        run.interpreter.without_cycle(second_half, rounds)
+    }
+
+    /// Whether a cycle from this world takes each outcome of its random choices.
+    fn has_all_draws(&self, cycle: &[Transition]) -> bool {
+        let instance = &self.system.instance;
+        let class = &mut |event| instance.has_random_choices(event).then(|| digest_of(&event));
+        !instance.declares_random_choices() || self.omitted_outcome(cycle, class).is_none()
     }
 
     /// Whether neither these actions from this world nor a goal would be different at a later time.

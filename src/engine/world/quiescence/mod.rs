@@ -11,6 +11,7 @@ mod continuation;
 mod fair_round;
 mod final_phase;
 mod interpreter;
+mod lockstep;
 mod open_calls;
 mod scheduler;
 mod search_budget;

@@ -48,6 +48,7 @@ impl World {
         let prospect = |end: Result<World, Restless>| match end {
             Ok(end) if goes_on(&end) => Prospect::GoesOn,
             Ok(_) => Prospect::Stuck,
+            Err(Restless::ForEver) if self.may_repeat_by_chance() => Prospect::Unclear,
             Err(Restless::ForEver) => Prospect::Repeats,
             Err(Restless::Undecided) => Prospect::Unclear,
         };

@@ -1,6 +1,8 @@
 //! Fair choices. If a scenario declares the choices of an event fair, a run that has this event
 //! infinitely often must take each *outcome* infinitely often that the event keeps offering. An
 //! outcome is a list of choices with which the event is no fault and no no-op delivery.
+//!
+//! Random choices have the stronger rule of `random_choices` instead.
 
 use std::collections::HashSet;
 
@@ -12,14 +14,33 @@ use super::global_state::World;
 use super::offers::Draws;
 
 impl Instance {
-    /// Whether the scenario declares the choices of an event fair.
+    /// Whether the scenario declares the choices of an event fair, and not random.
     #[doc(hidden)]
     pub fn has_fair_choices(&self, event: TransitionKind) -> bool {
-        match event {
-            TransitionKind::Deliver(from, _, msg) => self.machine.is_fair(Input::Recv(from, msg)),
-            TransitionKind::Fire(_, timer) => self.machine.is_fair(Input::Fired(timer)),
-            _ => false,
-        }
+        input_of(event).is_some_and(|input| self.machine.is_fair(input))
+            && !self.has_random_choices(event)
+    }
+
+    /// Whether the scenario declares the choices of an event random.
+    #[doc(hidden)]
+    pub fn has_random_choices(&self, event: TransitionKind) -> bool {
+        self.declares_random_choices()
+            && input_of(event).is_some_and(|input| self.machine.is_random(input))
+    }
+
+    /// Whether the scenario has `random_choices`.
+    #[doc(hidden)]
+    pub fn declares_random_choices(&self) -> bool {
+        self.machine.annotations().declares_random_choices
+    }
+}
+
+/// The input of an event whose choices a scenario can declare fair or random.
+fn input_of(event: TransitionKind) -> Option<Input> {
+    match event {
+        TransitionKind::Deliver(from, _, msg) => Some(Input::Recv(from, msg)),
+        TransitionKind::Fire(_, timer) => Some(Input::Fired(timer)),
+        _ => None,
     }
 }
 

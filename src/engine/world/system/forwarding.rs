@@ -71,6 +71,7 @@ macro_rules! forward_values {
             fn annotations() -> &$crate::world::Annotations;
             fn may_have_read_budgets() -> bool;
             fn is_fair(input: $crate::world::Input) -> bool;
+            fn is_random(input: $crate::world::Input) -> bool;
             fn node_roles() -> Vec<Option<String>>;
             fn final_calls() -> usize;
             fn final_call(index: usize) -> Option<FinalCall>;

@@ -275,9 +275,15 @@ pub trait Model: Machine + Send + Sync {
         true
     }
 
-    /// Whether the scenario declares the choices of the steps with this input fair.
+    /// Whether the scenario declares the choices of the steps with this input fair, or random.
     #[doc(hidden)]
     fn is_fair(&self, _input: Input) -> bool {
+        false
+    }
+
+    /// Whether the scenario declares the choices of the steps with this input random.
+    #[doc(hidden)]
+    fn is_random(&self, _input: Input) -> bool {
         false
     }
 

@@ -491,6 +491,8 @@ pub struct Annotations {
     pub view: Option<View>,
     /// The conditions on the states that a search expands.
     pub bounds: Vec<StateBound>,
+    /// Whether the scenario has `random_choices`.
+    pub declares_random_choices: bool,
     /// Whether the scenario has `final_calls`, and these list no call.
     pub lacks_final_calls: bool,
     /// The names of the properties that were added to the scenario, and later removed.

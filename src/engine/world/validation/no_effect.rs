@@ -3,6 +3,7 @@
 use seedbed_support::spelling::hint;
 
 use crate::protocol::NodeId;
+use crate::protocol::files::FSYNC_FAILURES;
 use crate::world::settings::{Clocks, Requirement, SETTINGS, SettingRow, Settings, shown_name};
 use crate::world::system::Instance;
 
@@ -34,6 +35,18 @@ fn no_effect(name: &str, lacks: Requirement) -> String {
 }
 
 impl Instance {
+    /// All choices of a random step count as random, so the world must add none to them.
+    fn check_random_choices(&self) -> Result<(), String> {
+        let choice = if self.stopwatches {
+            "the reading of a stopwatch"
+        } else if self.layers().possible_faults().any(|fault| fault == FSYNC_FAILURES) {
+            "an eviction from the page cache after `fsync_failures`"
+        } else {
+            return Ok(());
+        };
+        Err(format!("`random_choices` would also make {choice} random: use `fair_choices`"))
+    }
+
     /// Checks what a scenario declares. The error says which setting has no effect, and why.
     pub(super) fn check_declared(&self) -> Result<(), String> {
         let Settings { drift, clocks, faults, .. } = self.settings();
@@ -44,6 +57,9 @@ impl Instance {
         if self.has_rare && faults.rare_timers == 0 && !self.counts_rare {
             let how = "set a budget for rare timers, or `rare_timers(0)` to disable them";
             return Err(format!("`rare(..)` has no effect without `rare_timers`: {how}"));
+        }
+        if self.declares_random_choices() {
+            self.check_random_choices()?;
         }
         for (name, requirement) in CLAIMS {
             let row = SettingRow::named(name).expect("it is a setting");
