@@ -102,8 +102,11 @@ fn a_state_must_be_within_all_bounds() {
 #[test]
 fn a_state_that_reaches_the_bound_is_no_deadlock() {
     called(Answer::At(2)).check().assert_holds();
-    let timed = called(Answer::At(2)).clocks(Clocks::Perfect);
-    assert_says(&timed.check(), &["holds", "rules out only deadlocks"]);
+    // The second node may cross the bound while the first one still owes its answer.
+    let two = called(Answer::At(2)).nodes(2);
+    for scenario in [two.clone(), two.clocks(Clocks::Perfect)] {
+        assert_says(&scenario.check(), &["holds", "rules out only deadlocks"]);
+    }
     assert_replays(&called(Answer::StopsAt(2)), CALLS_RETURN);
 }
 
