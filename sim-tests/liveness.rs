@@ -10,6 +10,7 @@ mod election;
 mod ends;
 mod failover;
 mod fair_choices;
+mod kept;
 mod probes;
 mod random_choices;
 mod views;

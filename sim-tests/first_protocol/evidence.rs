@@ -93,6 +93,15 @@ fn the_horizon_is_a_bound_if_a_node_reads_its_clock() {
 }
 
 #[test]
+fn a_declared_bound_that_cuts_off_a_state_is_reached() {
+    let mut trace = kept(&quiet(BROKEN).crashes(1));
+    trace.trace.push("n2 crashes".to_owned());
+    assert_eq!(effect(quiet(FIXED).bound("none", |_| true), &trace), TestEffect::Passes);
+    let bounded = quiet(FIXED).bound("n2 runs", |system| system.state(NodeId(2)).is_some());
+    assert_eq!(effect(bounded, &trace), TestEffect::Warns);
+}
+
+#[test]
 fn a_search_that_never_tests_the_property_is_no_evidence() {
     let rings = |system: &seedbed::scenario::System<'_, Bell>| system.nodes().any(|bell| bell.0);
     let stopping = |config| bells(config).leads_to(STOPS, rings, move |system| !rings(system));

@@ -15,6 +15,10 @@ pub struct Silent;
 #[derive(Debug, PartialEq)]
 pub struct Jitter;
 
+/// The replica waits longer in each of its first rounds, which is no bug.
+#[derive(Debug, PartialEq)]
+pub struct Backoff;
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Msg {
     Ping { epoch: u32 },
@@ -73,7 +77,8 @@ impl Protocol for Member {
                     Msg::Ask { round: self.round, epoch: self.epoch },
                 );
                 let jitter = if ctx.has(Jitter) { ctx.choose(3) } else { 0 };
-                ctx.arm(Timer::Failover, 4 + jitter);
+                let backoff = if ctx.has(Backoff) { self.round.min(5) } else { 0 };
+                ctx.arm(Timer::Failover, 4 + jitter + backoff);
             }
             Recv(from, Msg::Ask { round, epoch }) if round > self.round => {
                 self.round = round;

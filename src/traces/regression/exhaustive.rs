@@ -73,7 +73,8 @@ pub(super) fn search(subject: &Subject<'_>) -> Searched {
             return Searched::Violated(Box::new(run));
         }
     }
-    if found.verdict != CheckOutcome::Holds || work.is_exceeded() || has_stopped_clocks(instance) {
+    let is_cut_off = found.evidence.cut_off.states > 0 || has_stopped_clocks(instance);
+    if found.verdict != CheckOutcome::Holds || work.is_exceeded() || is_cut_off {
         return Searched::Incomplete(Gap::Bound);
     }
     if let Some(step) = impossible_fault.or_else(|| calls.first_missing()) {
