@@ -307,7 +307,7 @@ impl Statuses {
     }
 }
 
-/// Whether a read reports a miss of a cache, and also has a value, which the cache may have fetched.
+/// Whether a read reports a miss of a cache beside a value, which the cache may have fetched.
 fn is_miss_beside_value(cell: &Cell, row: &Row) -> bool {
     let is_value = |other: &Cell| {
         other.column != cell.column
