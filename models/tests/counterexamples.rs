@@ -135,3 +135,17 @@ fn a_reason_under_release_consistency_names_the_release_and_the_acquire() {
         assert_eq!(page.matches("\"contradicts\":true").count(), calls, "{name}");
     }
 }
+
+/// The read waits for two timeouts of 5 units, in a world with 100 ticks in a unit.
+#[test]
+fn times_are_shown_in_units_and_stored_in_ticks() {
+    let folder = temporary();
+    let folder = folder.path();
+    says(folder, &["simulate", "abd/hasty", "--seed", "7", "--save", "7.json"], 0, &[]);
+    let listed = ["step    time  (in units)\n", " 303   28.27  p1#2 calls", " 343   38.27  "];
+    says(folder, &["replay", "7.json"], 0, &listed);
+    says(folder, &["replay", "7.json", "--full"], 0, &[" 302   28.27  tick 0.13\n"]);
+    says(folder, &["export", "7.json", "--to", "text"], 0, &["step   time  ", " 343  38.27  "]);
+    says(folder, &["export", "7.json", "--to", "svg"], 0, &[">time<", ">38.27<", ">tick 0.13<"]);
+    assert!(read(folder.join("7.json")).contains("\"tick 13\""));
+}

@@ -10,8 +10,8 @@ use seedbed_traces::{evidence, needless, point_of_no_return};
 
 use crate::protocol::{CallId, NodeId, Outcome};
 use crate::world::{
-    CALLS_RETURN, Evaluator, Finding, InFlightMessage, Model, Msg, Numbered, Status, Transition,
-    TransitionKind, Wording, World,
+    CALLS_RETURN, Evaluator, Finding, InFlightMessage, Model, Msg, Numbered, Status, TimeFormat,
+    Transition, TransitionKind, Wording, World,
 };
 
 use super::explanation::{Explanation, cited_steps, explain};
@@ -260,6 +260,11 @@ fn kind_of(action: &Transition) -> Kind {
 }
 
 impl Diagram {
+    /// The number of characters of the latest time.
+    pub(crate) fn time_width(&self, times: TimeFormat) -> usize {
+        times.units(self.rows.last().map_or(0, |row| row.time)).len()
+    }
+
     /// Notes what decides the violation.
     fn explain(&mut self, explained: Explanation, wording: &Wording<'_>) {
         let row = |step| self.rows.iter().position(|row| row.step >= step).unwrap_or(0);

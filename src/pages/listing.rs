@@ -20,7 +20,7 @@ use crate::world::value::{Value, parse};
 use crate::world::verify::Violation;
 use crate::world::{
     CALLS_RETURN, Fate, FileRow, FileRowKind, Finding, InFlightMessage, Instance, Kind, NodeNames,
-    Property, Transition, TransitionKind, Wording, World,
+    Property, TimeFormat, Transition, TransitionKind, Wording, World,
 };
 
 use super::diagram::{self, Call, Diagram, Row};
@@ -60,6 +60,9 @@ const LINE_MAX: usize = 500;
 /// The longest words of a step beside which its changes are listed.
 const WORDS_MAX: usize = 46;
 
+/// The least width of the column of times.
+const TIME_WIDTH_MIN: usize = 6;
+
 /// A filter for the steps of a [`Listing`]. The default selects the steps that the violation may
 /// need, or the most important ones if there are more than 100.
 #[doc(alias = "filter")]
@@ -89,6 +92,7 @@ impl Selection {
 pub struct Listing {
     diagram: Diagram,
     names: NodeNames,
+    times: TimeFormat,
     /// The violation of the run, if it has one, with its reason in the protocol's words.
     violation: Option<(Finding, String)>,
     /// Whether the violated property has said which values it compared.
@@ -148,10 +152,12 @@ impl Listing {
             let shown = diagram.rows[*row].marks_line().unwrap_or(format!("monitor: {change}"));
             changes[*row].results.push(shown);
         }
-        let names = path.first().map(|(world, _)| Wording::of(world).names).unwrap_or_default();
+        let wording = path.first().map(|(world, _)| Wording::of(world));
+        let (names, times) = wording.map(|it| (it.names, it.times)).unwrap_or_default();
         let mut listing = Listing {
             diagram,
             names,
+            times,
             changes,
             outcomes,
             files,
@@ -181,7 +187,7 @@ impl Listing {
     #[doc(hidden)]
     pub fn of_transitions(instance: &Instance, actions: &[Transition]) -> Listing {
         let mut diagram = Diagram { timed: true, ..Diagram::default() };
-        let (wording, mut time) = (Wording::new(&*instance.machine), 0);
+        let (wording, mut time) = (Wording::of_instance(instance), 0);
         for (step, action) in actions.iter().enumerate() {
             match action.kind {
                 TransitionKind::Tick(ticks) => time += u64::from(ticks),
@@ -189,7 +195,13 @@ impl Listing {
             }
         }
         let changes = vec![Changes::default(); diagram.rows.len()];
-        Listing { diagram, names: wording.names, changes, ..Listing::default() }
+        Listing {
+            diagram,
+            names: wording.names,
+            times: wording.times,
+            changes,
+            ..Listing::default()
+        }
     }
 
     /// Adds the effects of the first boots to this listing, for a path that begins with `start` in
@@ -235,6 +247,12 @@ impl Listing {
     #[doc(hidden)]
     pub fn names(&self) -> &NodeNames {
         &self.names
+    }
+
+    /// The format of the run's times.
+    #[doc(hidden)]
+    pub fn times(&self) -> TimeFormat {
+        self.times
     }
 
     /// The reason of a violation of this run, in the protocol's words.
@@ -407,6 +425,9 @@ impl Listing {
         }
         let words = rows.iter().map(|row| self.diagram.rows[*row].words.chars().count());
         let column = words.filter(|length| *length <= WORDS_MAX).max().unwrap_or(0);
+        if self.diagram.timed && self.times.scale() > 1 && !rows.is_empty() {
+            let _ = writeln!(text, "step  {:>1$}  (in units)", "time", self.time_width());
+        }
         let mut next = 1;
         for row in rows {
             self.skip(&mut text, next..row, selection);
@@ -552,7 +573,14 @@ impl Listing {
     /// The number and the time of a row.
     fn margin(&self, row: usize) -> String {
         let Row { step, time, .. } = &self.diagram.rows[row];
-        if self.diagram.timed { format!("{step:>4}  {time:>6}  ") } else { format!("{step:>4}  ") }
+        if !self.diagram.timed {
+            return format!("{step:>4}  ");
+        }
+        format!("{step:>4}  {:>1$}  ", self.times.units(*time), self.time_width())
+    }
+
+    fn time_width(&self) -> usize {
+        self.diagram.time_width(self.times).max(TIME_WIDTH_MIN)
     }
 
     fn step(&self, text: &mut String, row: usize, column: usize, full: bool) {

@@ -3,7 +3,7 @@
 
 use seedbed_support::markup::shortened;
 
-use crate::world::{NodeNames, Status};
+use crate::world::{NodeNames, Status, TimeFormat};
 
 use super::diagram::{Diagram, Fate, TEXT_MAX};
 
@@ -14,9 +14,14 @@ pub fn draw(diagram: &Diagram) -> String {
     draw_named(diagram, &NodeNames::default())
 }
 
+/// Draws a diagram whose nodes have these names.
+pub fn draw_named(diagram: &Diagram, names: &NodeNames) -> String {
+    draw_in_units(diagram, names, TimeFormat::default())
+}
+
 /// Draws a diagram, after a line that says which name belongs to which of its narrow columns. If
 /// a name is the identifier of another node, that would mislead, so the columns have the names.
-pub fn draw_named(diagram: &Diagram, names: &NodeNames) -> String {
+pub fn draw_in_units(diagram: &Diagram, names: &NodeNames, times: TimeFormat) -> String {
     let legend = Vec::from_iter((0..diagram.nodes).map(|n| format!("n{n} = {}", names.name(n))));
     let is_misleading = |node: usize| {
         (0..diagram.nodes).any(|other| other != node && names.name(node) == format!("n{other}"))
@@ -30,11 +35,12 @@ pub fn draw_named(diagram: &Diagram, names: &NodeNames) -> String {
         Some(node) => format!("n{node}"),
     });
     let names: String = names.map(|name| format!("{name:^LANE$}")).collect();
-    let time = if diagram.timed { "  tick" } else { "" };
-    let mut text = format!("{legend}step{time}  {}\n", names.trim_end());
+    let width = diagram.time_width(times).max("time".len());
+    let cell = |time: &str| if diagram.timed { format!("  {time:>width$}") } else { String::new() };
+    let mut text = format!("{legend}step{}  {}\n", cell("time"), names.trim_end());
     for n in 1..diagram.rows.len() {
         let row = &diagram.rows[n];
-        let time = if diagram.timed { format!("{:>6}", row.time) } else { String::new() };
+        let time = cell(&times.units(row.time));
         let lanes: String = line(diagram, n).into_iter().collect();
         let marks: String = row.marks.iter().map(|mark| format!(" [{mark}]")).collect();
         let words = shortened(&row.words, TEXT_MAX);

@@ -31,7 +31,7 @@ use crate::check::{
 use crate::process::Progress;
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, Evaluations, Evaluator, Finding, Instance, Kind, NodeNames, Transition, Wording, World,
+    Action, Evaluations, Evaluator, Finding, Instance, Kind, Transition, Wording, World,
 };
 
 use gate::Gate;
@@ -185,8 +185,8 @@ impl WorldModel {
     }
 
     fn picture(&self, diagram: &Diagram) -> String {
-        let names = NodeNames::of(&*self.space.instance.machine);
-        svg::draw_named(diagram, &names, svg::Scale::Step)
+        let wording = Wording::of_instance(&self.space.instance);
+        svg::draw_in_units(diagram, &wording.names, wording.times, svg::Scale::Step)
     }
 
     fn violation(&self, path: &[(World, Option<Transition>)]) -> Option<Finding> {
@@ -335,8 +335,8 @@ impl Model for WorldModel {
     }
 
     fn format_action(&self, action: &Action) -> String {
-        let machine = &*self.space.instance.machine;
-        Wording::new(machine).action(&action.transition(machine))
+        let instance = &self.space.instance;
+        Wording::of_instance(instance).action(&action.transition(&*instance.machine))
     }
 
     fn format_step(&self, world: &World, action: Action) -> Option<String> {

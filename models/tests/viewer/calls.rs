@@ -19,7 +19,10 @@ fn sees_real_time_order(user: &mut User) -> Seen {
     user.browser.sees("a bar for each call, in real-time order", is_ordered)
 }
 
-pub const SEED_BUGS: &[Bug] = &[("one.step - other.step", "0", "real-time order")];
+pub const SEED_BUGS: &[Bug] = &[
+    ("one.step - other.step", "0", "real-time order"),
+    ("{ scale = 1 } = this.trace", "scale = 1", "a time in units"),
+];
 
 pub fn compares_two_distant_calls(user: &mut User) -> Seen {
     user.clicks(".tv-to-calls")?;
@@ -28,6 +31,7 @@ pub fn compares_two_distant_calls(user: &mut User) -> Seen {
     user.sees_on_screen("both contradicting calls", MARKED_LABELS, 2)?;
     user.reads("a contradicting call, selected", SELECTED, "⚠")?;
     user.browser.sees("the view in the address", "location.hash.endsWith('&view=calls')")?;
+    user.reads("a time in units", ".tv-ended", "step 343, time 38.27")?;
     user.clicks(".tv-ended")?;
     user.reads("the response", ".tv-row.tv-current", "(contradicting call)")?;
     user.browser.emulates((400, 850), true);

@@ -99,7 +99,7 @@ pub use system::{
 pub use system::{FINAL_CALLS, FINAL_PHASE, HistoryForm, Instance, Status};
 pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, take_remarks};
 #[doc(hidden)]
-pub use text::{FileRow, FileRowKind, NodeNames, Wording, identifiers, value};
+pub use text::{FileRow, FileRowKind, NodeNames, TimeFormat, Wording, identifiers, value};
 
 pub use crate::released::{Action, ActionKind, Faults, Params, Schedule};
 #[doc(hidden)]

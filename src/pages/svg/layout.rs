@@ -4,7 +4,7 @@
 use seedbed_support::wrap::wrapped;
 
 use crate::diagram::Diagram;
-use crate::world::NodeNames;
+use crate::world::{NodeNames, TimeFormat};
 
 use super::Scale;
 use super::captions::{Phrase, captions};
@@ -140,14 +140,20 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn new(diagram: &Diagram, names: &NodeNames, scale: Scale) -> Layout {
+    pub(super) fn new(
+        diagram: &Diagram,
+        names: &NodeNames,
+        time_format: TimeFormat,
+        scale: Scale,
+    ) -> Layout {
         let lanes = Lanes::new(diagram, names);
         let top = MARGIN + lanes.names_height();
-        let (step, time) = diagram.rows.last().map_or((0, 0), |row| (row.step as u64, row.time));
-        // The headings `step` and `tick` have four letters.
-        let number_width = |last: u64| last.to_string().len().max(4) as f64 * COLUMN;
-        let numbers = lanes.right() + MARGIN / 2.0 + number_width(step);
-        let times = if diagram.timed { numbers + MARGIN + number_width(time) } else { numbers };
+        let step = diagram.rows.last().map_or(0, |row| row.step);
+        // The headings `step` and `time` have four letters.
+        let number_width = |characters: usize| characters.max(4) as f64 * COLUMN;
+        let numbers = lanes.right() + MARGIN / 2.0 + number_width(step.to_string().len());
+        let time_width = number_width(diagram.time_width(time_format));
+        let times = if diagram.timed { numbers + MARGIN + time_width } else { numbers };
         let text = times + MARGIN;
 
         let room = columns_in(WIDTH - MARGIN - text).max(CAPTION_COLUMNS_MIN);

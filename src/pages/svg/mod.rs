@@ -10,7 +10,7 @@ use std::fmt::Write;
 
 use seedbed_support::markup::{self, escaped};
 
-use crate::world::{NodeNames, Status};
+use crate::world::{NodeNames, Status, TimeFormat};
 
 use super::diagram::{Call, Diagram, Fate, Kind, Message, Row, Span};
 use layout::{COLUMN, LINE, Layout, MARGIN};
@@ -42,8 +42,18 @@ pub fn draw(diagram: &Diagram, scale: Scale) -> String {
 
 /// Draws a diagram whose lanes have these names.
 pub fn draw_named(diagram: &Diagram, names: &NodeNames, scale: Scale) -> String {
-    let layout = Layout::new(diagram, names, scale);
-    let mut sheet = Sheet { diagram, names, layout: &layout, svg: String::new() };
+    draw_in_units(diagram, names, TimeFormat::default(), scale)
+}
+
+/// Draws a diagram whose lanes have these names, and whose times have this format.
+pub fn draw_in_units(
+    diagram: &Diagram,
+    names: &NodeNames,
+    time_format: TimeFormat,
+    scale: Scale,
+) -> String {
+    let layout = Layout::new(diagram, names, time_format, scale);
+    let mut sheet = Sheet { diagram, names, time_format, layout: &layout, svg: String::new() };
     diagram.partitions.iter().for_each(|(from, to, text)| sheet.partition(*from, *to, text));
     diagram.spans.iter().for_each(|span| sheet.span(span));
     sheet.lanes();
@@ -61,6 +71,7 @@ pub fn draw_named(diagram: &Diagram, names: &NodeNames, scale: Scale) -> String 
 struct Sheet<'a> {
     diagram: &'a Diagram,
     names: &'a NodeNames,
+    time_format: TimeFormat,
     layout: &'a Layout,
     svg: String,
 }
@@ -162,7 +173,7 @@ impl Sheet<'_> {
         }
         self.text("soft", "end", (*numbers, last_line), "step");
         if self.diagram.timed {
-            self.text("soft", "end", (*times, last_line), "tick");
+            self.text("soft", "end", (*times, last_line), "time");
         }
         self.end();
     }
@@ -238,7 +249,7 @@ impl Sheet<'_> {
         }
         self.text("soft", "end", (*numbers, y), &step.to_string());
         if self.diagram.timed {
-            self.text("soft", "end", (*times, y), &row.time.to_string());
+            self.text("soft", "end", (*times, y), &self.time_format.units(row.time));
         }
         for (n, line) in captions[n].iter().enumerate() {
             let place = (text + line.indent as f64 * COLUMN, y + n as f64 * LINE);

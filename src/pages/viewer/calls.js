@@ -230,8 +230,7 @@ class TvCalls {
   row(call) {
     /** @type {(classes: string, step: StepIndex) => HTMLElement} */
     const link = (classes, step) => {
-      const time = this.run.trace.timed ? `, time ${this.run.trace.steps[step].time}` : "";
-      const text = `step ${this.run.number(step)}${time}`;
+      const text = `step ${this.run.numberAndTime(step)}`;
       return tvButton(`link ${classes}`, text, () => this.viewer.showInSteps(step));
     };
     const mark = call.contradicts && tvHtml("span", "note note-bad", ["contradicting"]);

@@ -201,6 +201,7 @@ impl Run<'_> {
         for call in (0..outcomes.len()).filter(|call| outcomes[*call] != Some(Outcome::Ok(()))) {
             data["calls"][call]["result"] = Value::Null;
         }
+        data["scale"] = json!(self.wording.times.scale());
         data["steps"] = self.steps(&mut values);
         data["partitions"] = self.diagram.partitions.iter().map(|it| self.partition(it)).collect();
         data["values"] = json!(values.entries);

@@ -193,7 +193,7 @@ class TvDiagram {
     ];
     const number = tvHtml("div", "number", [isFold ? "⋮" : String(run.number(row.first))]);
     const time = this.view.timeAfterFoldedTicks(index);
-    const clock = time !== null && tvHtml("span", "time", [`time ${time}`]);
+    const clock = time !== null && tvHtml("span", "time", [`time ${run.time(time)}`]);
     if (clock) classes.push("after-ticks");
     const label = tvHtml("div", "label", [clock, ...tvRowLabel(this.view, row)]);
     const element = tvHtml("div", classes.join(" "), [number, label], {

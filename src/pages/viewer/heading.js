@@ -9,7 +9,11 @@ class TvHeading {
     const { scenario, about, settings, origin, violation, notes } = run.trace;
     this.run = run;
     this.onLink = onLink;
-    const facts = [origin, tvCount(run.number(run.last), "step"), settings].filter(Boolean);
+    const end = run.trace.steps[run.last].time;
+    const duration = run.trace.timed && `time in units, up to ${run.time(end)}`;
+    const facts = [origin, tvCount(run.number(run.last), "step"), duration, settings].filter(
+      Boolean,
+    );
     const lines = [...notes, ...(violation?.details ?? [])];
     const reason = violation && tvHtml("p", "reason", this.linked(violation.reason));
     this.explanation = tvHtml("div", "explanation", [

@@ -77,17 +77,15 @@ class TvInspector {
   summary(onCall) {
     const { run } = this;
     const { step } = this.view;
-    const { number, time } = run.trace.steps[step];
     const notes = tvNotes(run, step, Infinity);
     if (run.partitionsAt[step].length === 0) notes.push(...this.partitionNotes());
     const links = [...new Set([...run.returnedAt[step], ...run.invokedAt[step]])].map((call) =>
       tvHtml("div", "", [tvButton("link to-call", `Show the call ${call.id}`, () => onCall(call))]),
     );
-    const title = run.trace.timed ? `Step ${number}, time ${time}` : `Step ${number}`;
     const lines = tvRemarks(run, step).map((remark) => tvHtml("div", "remark", [remark]));
     const all = tvHtml("summary", "remark", [tvCount(lines.length, "remark")]);
     return tvHtml("div", "summary", [
-      tvHtml("h2", "", [title]),
+      tvHtml("h2", "", [`Step ${run.numberAndTime(step)}`]),
       tvSentence(run, step),
       ...tvFileRows(run.trace.steps[step]),
       ...(lines.length > 3 ? [this.trees.disclosure("remarks", all, false, () => lines)] : lines),
@@ -185,8 +183,9 @@ class TvInspector {
   /** @param {Timer} timer */
   timerText({ text, earliest, latest }) {
     if (earliest === undefined) return text;
-    if (latest === undefined) return `${text}, due at time ${earliest} or later`;
-    return `${text}, due at time ${earliest}${latest > earliest ? ` to ${latest}` : ""}`;
+    const due = `${text}, due at time ${this.run.time(earliest)}`;
+    if (latest === undefined) return `${due} or later`;
+    return latest > earliest ? `${due} to ${this.run.time(latest)}` : due;
   }
 
   /** @param {number} most */

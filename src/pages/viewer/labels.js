@@ -164,7 +164,7 @@ function tvRowLabel(view, { first, last, count }) {
   const { kind, time } = run.trace.steps[first];
   const remarks = tvRemarks(run, first);
   const sentence = tvSentence(run, first, tvLongestSentence);
-  if (kind === "time") sentence.append(` (time ${time})`);
+  if (kind === "time") sentence.append(` (time ${run.time(time)})`);
   const listed = remarks.slice(0, 2).map((remark) => tvWithoutMiddle(remark, tvLongestRemark));
   if (remarks.length > listed.length) {
     listed.push(`and ${tvCount(remarks.length - listed.length, "more remark")}`);

@@ -96,6 +96,25 @@ class TvRun {
   }
 
   /**
+   * A time in units, with the digits that a listing gives it.
+   * @param {number} ticks
+   */
+  time(ticks) {
+    const { scale = 1 } = this.trace;
+    const decimals = scale === 1 ? 0 : String(scale - 1).length;
+    return (Math.floor((ticks * 10 ** decimals) / scale) / 10 ** decimals).toFixed(decimals);
+  }
+
+  /**
+   * The number of a step, and its time if time passes.
+   * @param {StepIndex} step
+   */
+  numberAndTime(step) {
+    const { number, time } = this.trace.steps[step];
+    return this.trace.timed ? `${number}, time ${this.time(time)}` : String(number);
+  }
+
+  /**
    * The step that contains a number. Consecutive ticks are one step, with the number of the last.
    * @param {number} number
    */

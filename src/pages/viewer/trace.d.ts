@@ -15,6 +15,8 @@ interface Trace {
   origin: string;
   /** Whether time passes in this world. */
   timed: boolean;
+  /** The number of ticks in a unit of time; by default 1. The page shows times in units. */
+  scale?: number;
   violation: Violation | null;
   /** Remarks on the whole run, for example that a saved trace was adapted. */
   notes: string[];

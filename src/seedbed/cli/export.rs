@@ -5,8 +5,8 @@ use std::path::Path;
 use crate::process::replace_file;
 use crate::scenario::AnyScenario;
 use crate::trace::diagram::Diagram;
+use crate::trace::listing::Listing;
 use crate::trace::{Trace, shiviz, svg, text};
-use crate::world::NodeNames;
 
 use super::args::{Export, Form};
 use super::{Status, UsageError};
@@ -15,17 +15,21 @@ use super::{Status, UsageError};
 pub fn export(catalogue: &[AnyScenario], options: &Export) -> Status {
     let file = Trace::read(&options.file)?;
     let scenario = super::of_saved_trace(catalogue, &file)?;
-    let drawn = |draw: &dyn Fn(&Diagram, &NodeNames) -> String| -> Result<_, UsageError> {
+    let drawn = |draw: &dyn Fn(&Diagram, &Listing) -> String| -> Result<_, UsageError> {
         let listing = AnyScenario::describe_saved(scenario.read(&file)?, &file)?.listing;
-        Ok(draw(listing.diagram().expect("a replayed trace has a diagram"), listing.names()))
+        Ok(draw(listing.diagram().expect("a replayed trace has a diagram"), &listing))
     };
     let written = match options.to {
         Form::Html => scenario.viewer_page(&file)?,
         Form::Svg => {
-            drawn(&|diagram, names| svg::draw_named(diagram, names, options.scale))? + "\n"
+            drawn(&|diagram, listing| {
+                svg::draw_in_units(diagram, listing.names(), listing.times(), options.scale)
+            })? + "\n"
         }
-        Form::Text => drawn(&text::draw_named)?,
-        Form::Shiviz => drawn(&shiviz::export_named)?,
+        Form::Text => drawn(&|diagram, listing| {
+            text::draw_in_units(diagram, listing.names(), listing.times())
+        })?,
+        Form::Shiviz => drawn(&|diagram, listing| shiviz::export_named(diagram, listing.names()))?,
         Form::Itf => scenario.export_itf(&file)?,
     };
     match &options.out {

@@ -137,7 +137,8 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
     };
     let diagram = listing.diagram();
     if let (Some(path), Some(diagram)) = (&options.svg, diagram) {
-        export::write(path, &svg::draw_named(diagram, listing.names(), svg::Scale::Step))?;
+        let drawn = svg::draw_in_units(diagram, listing.names(), listing.times(), svg::Scale::Step);
+        export::write(path, &drawn)?;
     }
     if let (Some(call), Some(diagram)) = (&options.call, diagram)
         && diagram.past_of_call(call).is_none()

@@ -204,7 +204,8 @@ impl<'a> List<'a> {
             && let Some(diagram) = listing.diagram()
         {
             let picture = path.with_extension("svg");
-            let drawn = svg::draw_named(diagram, listing.names(), svg::Scale::Step);
+            let drawn =
+                svg::draw_in_units(diagram, listing.names(), listing.times(), svg::Scale::Step);
             if replace_file(&picture, &drawn).is_ok() {
                 let _ = write!(text, "\n  picture: {}", picture.display());
             }

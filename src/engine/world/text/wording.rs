@@ -12,9 +12,10 @@ use crate::world::base::{Numbered, Partition, Ret, Sort, Timer};
 use crate::world::settings::Link;
 use crate::world::state::{InFlightMessage, World};
 use crate::world::step::{CrashPoint, StepEffect, Transition, TransitionKind};
-use crate::world::system::{Model, Words};
+use crate::world::system::{Instance, Model, Words};
 
 use super::node_names::NodeNames;
+use super::time_format::TimeFormat;
 use super::value::{Value, parse};
 
 /// Formats the steps and values of one scenario.
@@ -26,6 +27,8 @@ pub struct Wording<'a> {
     machine: &'a dyn Model,
     #[doc(hidden)]
     pub names: NodeNames,
+    #[doc(hidden)]
+    pub times: TimeFormat,
 }
 
 /// A step in words.
@@ -39,15 +42,22 @@ pub struct ShownStep {
 }
 
 impl<'a> Wording<'a> {
+    /// The wording of a protocol in a world with one tick for each unit of time.
     #[doc(hidden)]
     pub fn new(machine: &'a dyn Model) -> Self {
-        Wording { machine, names: NodeNames::of(machine) }
+        Wording { machine, names: NodeNames::of(machine), times: TimeFormat::default() }
+    }
+
+    /// The wording of an instance's scenario.
+    #[doc(hidden)]
+    pub fn of_instance(instance: &'a Instance) -> Self {
+        Wording { times: TimeFormat::of(instance), ..Wording::new(&*instance.machine) }
     }
 
     /// The wording of a world's scenario.
     #[doc(hidden)]
     pub fn of(world: &'a World) -> Self {
-        Wording::new(&*world.system.instance.machine)
+        Wording::of_instance(&world.system.instance)
     }
 
     /// A value. A `show_` function that panics must not hide the counterexample, so the value then
@@ -223,6 +233,7 @@ impl<'a> Wording<'a> {
             TransitionKind::Partition(partition) => {
                 format!("partition: {}", self.partition(partition))
             }
+            TransitionKind::Tick(ticks) => format!("tick {}", self.times.units(ticks.into())),
             kind => {
                 let text = &|sort, number| self.numbered(sort, number);
                 kind.sentence(text, &|timer| self.machine.fault_timer(timer))

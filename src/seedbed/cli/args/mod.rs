@@ -135,9 +135,9 @@ pub enum Command {
     /// "Pre-init" to choose another.
     ///
     /// Steps have the numbers and the words that `replay` gives them. The explorer takes one tick
-    /// at a time, and lists consecutive ticks as one step. Its tick is one unit of time, so for a
-    /// trace with a finer `scale`, it counts fewer ticks than `replay` and omits the steps in which
-    /// no unit ends.
+    /// at a time, and lists consecutive ticks as one step. Times are in units, as in `replay`. If a
+    /// trace has a finer `scale` than its run needs, the explorer rounds them down to whole units,
+    /// and omits the ticks in which no unit ends.
     Explore(Explore),
     /// Draws a trace as a space-time diagram, or converts it for other tools
     Export(Export),
