@@ -50,10 +50,11 @@ fn the_viewer_shows_runs() {
     let (lasso, recipe) = (checked("stable-leader/no-pre-vote"), checked("look-aside/no-token"));
     let simulated = page(&file, &["replay", "lease-lock/unfenced", "--seed", "5"]);
     let synthetic = |run| with_run(&lease, &run);
-    let visits: [(&str, Visit, &[Bug]); 12] = [
+    let visits: [(&str, Visit, &[Bug]); 13] = [
         (&lease, opens_at_the_violation, OPENING_BUGS),
         (&lease, steps_through, STEPPING_BUGS),
         (&lease, clicks_and_filters, FILTERING_BUGS),
+        (&lease, finds_each_card_in_its_place, CARD_BUGS),
         (&raft, reads_the_states, STATE_BUGS),
         (&raft, uses_a_phone_at_night, PHONE_BUGS),
         (&lasso, follows_a_lasso, &[("this.cycle(),", "", "the bracket of the cycle")]),
@@ -188,16 +189,42 @@ fn clicks_and_filters(user: &mut User) -> Seen {
     user.sees_rows("no filter", &all)
 }
 
+const CARD_BUGS: &[Bug] = &[
+    ("[...shown, ...involved]", "[...involved, ...shown]", "the order of the cards"),
+    ("this.keepHeights(cards);", "", "the places of the cards"),
+    ("section.scrollTop +=", "void", "the acting node on a low screen"),
+];
+
+fn finds_each_card_in_its_place(user: &mut User) -> Seen {
+    let cards = "[...document.querySelectorAll('.tv-card')]";
+    let in_order = format!("{cards}.map(card => card.dataset.node).join() === '0,1,2,3'");
+    user.browser.emulates((1366, 1400), false);
+    user.loads("");
+    for _ in 0..11 {
+        user.presses(&[LEFT]);
+        user.browser.sees("the order of the cards", &in_order)?;
+    }
+    let places = format!("{cards}.map(card => card.getBoundingClientRect().top).join()");
+    let has_not_moved = format!("{places} === {}", user.browser.value(&places));
+    for _ in 0..11 {
+        user.presses(&[RIGHT]);
+        user.browser.sees("the places of the cards", &has_not_moved)?;
+    }
+    user.browser.emulates((1366, 500), false);
+    user.loads("#step=8");
+    user.sees_on_screen("the acting node on a low screen", &format!("{ACTING} h3"), 1)
+}
+
 const STATE_BUGS: &[Bug] = &[
     ("Math.max(0, step - 1)", "step", "a changed field"),
-    ("details.open = hasChanged ||", "details.open =", "a change deep in the tree"),
+    ("(path, summary, changed,", "(path, summary, false,", "a change deep in the tree"),
 ];
 
 fn reads_the_states(user: &mut User) -> Seen {
     let changed = format!("{ACTING} .tv-changed");
     user.sees_lanes(&["server 1", "server 2", "server 3"])?;
     user.reads("the compared values", ".tv-verdict", "server 1 has NoOp { term: 1 }")?;
-    user.reads("the acting node first", ".tv-summary + .tv-card h3", "server 2")?;
+    user.reads("the acting node", &format!("{ACTING} h3"), "server 2")?;
     user.reads("a changed field", &changed, "commit_index: 0 → 1")?;
     user.counts("no other change", ".tv-card .tv-changed", 2)?;
     user.presses(&[UP]);

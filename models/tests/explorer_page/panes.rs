@@ -68,6 +68,8 @@ fn the_explorer_shows_a_state_as_a_tree() -> Result<(), String> {
     waits_for_step(browser, 10);
     assert_eq!(browser.value(changes)[0], "newest_token: 0 → 2");
     assert_eq!(browser.value("one('[data-node=\"0\"]').open"), is_open);
+    let names = json!(["server", "store", "client 1", "client 2"]);
+    assert_eq!(browser.value("all('.state h3').map(words)"), names);
 
     takes(browser, "client 1 crashes", 11)?;
     browser.sees("the crash", "words(one('.tv-acting .tv-status')) === 'up → down'")?;

@@ -1,7 +1,5 @@
 // The panel beside the diagram: the world after the current step.
 
-/** With more nodes than this, only those that the step changes are open at first. */
-const tvFewNodes = 8;
 /** This many messages in flight are listed until the user asks for all. */
 const tvMostInFlight = 30;
 /** A changed field of a program or a service shows its old text up to this length. */
@@ -11,15 +9,23 @@ class TvInspector {
   /**
    * @param {TvView} view
    * @param {Map<string, boolean>} toggled
+   * @param {TvCardLayout} layout
    */
-  constructor(view, toggled = new Map()) {
+  constructor(view, toggled = new Map(), layout = new TvCardLayout()) {
     this.view = view;
     this.run = view.run;
     this.trees = new TvTrees(view.run.trace.values, toggled);
-    this.nodes = this.section("nodes", "The step, and the nodes after it");
+    this.layout = layout;
+    this.step = this.section("step", "The step");
+    this.nodes = this.section("nodes", "The nodes after the step");
     this.flights = this.section("flights", "Messages in flight");
     this.properties = this.section("properties", "Properties");
-    this.element = tvHtml("div", "inspector", [this.nodes, this.flights, this.properties]);
+    this.element = tvHtml("div", "inspector", [
+      this.step,
+      this.nodes,
+      this.flights,
+      this.properties,
+    ]);
   }
 
   /**
@@ -44,24 +50,25 @@ class TvInspector {
 
   /** @param {(call: Call) => void} onCall Follows a link to the bar of a call. */
   show(onCall) {
-    const cards = this.cards(this.run.trace.nodes.length <= tvFewNodes);
-    this.replace(this.nodes, [this.summary(onCall), ...cards]);
+    this.replace(this.step, [this.summary(onCall)]);
     this.showFlights(tvMostInFlight);
     this.showProperties();
+    this.layout.fill(this);
   }
 
   /**
-   * A card for each node. Those that the step involves come first, and are open.
+   * A card for each node, in the order of the lanes. Those that the step involves are open. If
+   * their lanes are hidden they come last, so that they displace no other card.
    * @param {boolean} areOthersOpen
    */
   cards(areOthersOpen) {
     const { step, hiddenLanes } = this.view;
     const { node: acting, updates = [] } = this.run.trace.steps[step];
     const changed = step === 0 ? [] : updates.map((update) => update.node);
-    const first = new Set(acting === null ? changed : [acting, ...changed]);
-    const others = [...this.run.trace.nodes.keys()].filter((node) => !first.has(node));
-    return [...first, ...others.filter((node) => !hiddenLanes.has(node))].map((node) =>
-      this.card(node, first.has(node), areOthersOpen),
+    const involved = new Set(acting === null ? changed : [acting, ...changed]);
+    const shown = [...this.run.trace.nodes.keys()].filter((node) => !hiddenLanes.has(node));
+    return [...new Set([...shown, ...involved])].map((node) =>
+      this.card(node, involved.has(node), areOthersOpen),
     );
   }
 
@@ -80,17 +87,19 @@ class TvInspector {
     const notes = tvNotes(run, step, Infinity);
     if (run.partitionsAt[step].length === 0) notes.push(...this.partitionNotes());
     const links = [...new Set([...run.returnedAt[step], ...run.invokedAt[step]])].map((call) =>
-      tvHtml("div", "", [tvButton("link to-call", `Show the call ${call.id}`, () => onCall(call))]),
+      tvButton("link to-call", `Show the call ${call.id}`, () => onCall(call)),
     );
     const lines = tvRemarks(run, step).map((remark) => tvHtml("div", "remark", [remark]));
     const all = tvHtml("summary", "remark", [tvCount(lines.length, "remark")]);
     return tvHtml("div", "summary", [
-      tvHtml("h2", "", [`Step ${run.numberAndTime(step)}`]),
+      tvHtml("div", "step-title", [
+        tvHtml("h2", "", [`Step ${run.numberAndTime(step)}`]),
+        ...links,
+      ]),
       tvSentence(run, step),
       ...tvFileRows(run.trace.steps[step]),
       ...(lines.length > 3 ? [this.trees.disclosure("remarks", all, false, () => lines)] : lines),
       tvNoteList(notes),
-      ...links,
     ]);
   }
 
@@ -116,7 +125,8 @@ class TvInspector {
     const contents = () => [...this.memory(old, now), this.surroundings(old, now)];
     const card = trees.disclosure(`${node}`, summary, isInvolved, contents, isOpen);
     const isActing = node === run.trace.steps[step].node;
-    return tvFill(card, isActing ? "card acting" : "card", [], { "data-node": node });
+    const classes = `card ${isActing ? "acting" : ""} ${isInvolved ? "involved" : ""}`;
+    return tvFill(card, classes, [], { "data-node": node });
   }
 
   /**

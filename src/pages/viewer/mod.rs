@@ -39,6 +39,7 @@ pub const ASSETS: Assets<'static> = Assets {
         include_str!("timeline.js"),
         include_str!("calls.js"),
         include_str!("tree.js"),
+        include_str!("cards.js"),
         include_str!("inspector.js"),
         include_str!("heading.js"),
         include_str!("legend.js"),

@@ -59,7 +59,6 @@ class TvViewer {
     this.setMode(options.mode ?? "steps");
     parent.replaceChildren(this.root);
     this.size = "";
-    this.showStep();
     this.resized();
     this.observer = new ResizeObserver(() => this.resized());
     this.observer.observe(this.diagram.element, { box: "border-box" });
@@ -70,7 +69,11 @@ class TvViewer {
     this.heading.resized();
     const { offsetWidth, offsetHeight } = this.shownPart().element;
     const size = `${this.mode} ${offsetWidth} ${offsetHeight}`;
-    if (size !== this.size) this.shownPart().rebuild();
+    if (size !== this.size) {
+      this.shownPart().rebuild();
+      this.inspector.layout = new TvCardLayout();
+      this.showStep();
+    }
     this.size = size;
     this.controls.show();
   }

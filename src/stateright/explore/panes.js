@@ -12,6 +12,12 @@ let shownDiagram = null;
  */
 const toggledParts = new Map();
 
+/** The places of the nodes' cards. They last over the steps, too. */
+let cardLayout = new TvCardLayout();
+addEventListener("resize", () => {
+  cardLayout = new TvCardLayout();
+});
+
 /**
  * Fetches the path to a step. Nothing is folded, so the diagram has the steps of the listed path.
  * @param {ExplorerStep} step
@@ -37,21 +43,18 @@ function showPicture({ view, positions }) {
 }
 
 /**
- * Shows the state after the last step. If the pane is too low, unchanged nodes get one line each.
+ * Shows the state after the last step.
  * @param {TvView} view
  */
 function showState(view) {
-  const inspector = new TvInspector(view, toggledParts);
+  const inspector = new TvInspector(view, toggledParts, cardLayout);
   const { element, nodes, flights } = inspector;
   const pane = pagePart(".state");
   const hadFocus = pane.contains(document.activeElement);
-  element.replaceChildren(nodes, flights);
+  const partition = tvNoteList(inspector.partitionNotes());
+  element.replaceChildren(nodes, partition || "", flights);
   pane.replaceChildren(element);
   inspector.showFlights(tvMostInFlight);
-  const partition = tvNoteList(inspector.partitionNotes());
-  inspector.replace(nodes, [partition, ...inspector.cards(true)]);
-  if (nodes.scrollHeight > nodes.clientHeight) {
-    inspector.replace(nodes, [partition, ...inspector.cards(false)]);
-  }
+  cardLayout.fill(inspector);
   if (hadFocus) nodes.focus({ preventScroll: true });
 }
