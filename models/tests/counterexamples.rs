@@ -3,6 +3,8 @@
 
 use std::path::Path;
 
+use serde_json::Value;
+
 use crate::common::{command, read, temporary};
 
 const UNFENCED: &str = "lease-lock/unfenced";
@@ -148,4 +150,32 @@ fn times_are_shown_in_units_and_stored_in_ticks() {
     says(folder, &["export", "7.json", "--to", "text"], 0, &["step   time  ", " 343  38.27  "]);
     says(folder, &["export", "7.json", "--to", "svg"], 0, &[">time<", ">38.27<", ">tick 0.13<"]);
     assert!(read(folder.join("7.json")).contains("\"tick 13\""));
+}
+
+/// The longest orders on the page that a command writes, each with its illegal next calls.
+fn orders(args: &[&str]) -> Vec<[Vec<String>; 2]> {
+    let folder = temporary();
+    says(folder.path(), &[args, &["--html", "page.html"]].concat(), 0, &[]);
+    let page = read(folder.path().join("page.html"));
+    let data = page.split("id=\"data\">").nth(1).and_then(|rest| rest.split("</script>").next());
+    let data: Value = serde_json::from_str(data.expect("the page has data")).expect("it is JSON");
+    let names = |indices: &Value| {
+        let indices: Vec<usize> = serde_json::from_value(indices.clone()).expect("it is a list");
+        let ids = indices.into_iter().filter_map(|call| data["calls"][call]["id"].as_str());
+        ids.map(str::to_owned).collect()
+    };
+    let orders = data["orders"].as_array().expect("it is a list").iter();
+    orders.map(|order| [names(&order["calls"]), names(&order["illegal"])]).collect()
+}
+
+#[test]
+fn a_page_has_the_longest_order_if_its_calls_must_be_linearizable() {
+    assert_eq!(orders(&["check", "abd/hasty"]), [[["p0#0"], ["p1#0"]]]);
+    assert_eq!(orders(&["check", "pram/gives-up"]).len(), 0);
+    // The order has more than the calls that contradict each other.
+    let [[order, illegal]] = &orders(&["replay", "abd/hasty", "--seed", "7"])[..] else {
+        panic!("a register has one order")
+    };
+    assert!(order.len() > 10 && order.contains(&"p0#0".to_owned()), "{order:?}");
+    assert_eq!(illegal, &["p1#2"]);
 }

@@ -76,8 +76,9 @@ fn the_viewer_shows_calls_and_folds_ticks() {
     let checked = page(&file, &["check", "abd/hasty"]);
     let simulated = page(&file, &["replay", "abd/hasty", "--seed", "7"]);
     let synthetic = |run| with_run(&checked, &run);
-    let visits: [(&str, Visit, &[Bug]); 5] = [
+    let visits: [(&str, Visit, &[Bug]); 6] = [
         (&simulated, calls::compares_two_distant_calls, calls::SEED_BUGS),
+        (&simulated, calls::sees_faults_and_the_longest_order, calls::ORDER_BUGS),
         (&synthetic(runs::many_calls()), calls::moves_among_many_calls, calls::MANY_CALLS_BUGS),
         (&synthetic(runs::faults(HOSTILE)), calls::sees_no_markup, &[]),
         (&synthetic(runs::ring("node", 2, 2)), calls::finds_no_calls, &[]),

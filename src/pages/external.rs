@@ -1,5 +1,6 @@
 //! Pages and diagrams of a run that was recorded outside a world, such as a run of programs.
 
+use seedbed_checkers::linearizable::LongestOrder;
 use serde_json::{Value, json};
 
 use crate::protocol::Outcome;
@@ -7,7 +8,7 @@ use crate::world::verify::Violation;
 use crate::world::{NodeNames, Status};
 
 use super::diagram::Diagram;
-use super::viewer::{self, data, headline};
+use super::viewer::{self, data, headline, orders};
 use super::{shiviz, svg, text};
 
 /// A run whose nodes have no states that could be shown, but only some fields of text.
@@ -41,6 +42,8 @@ pub struct ExternalRun {
     pub blocked: Vec<Vec<[usize; 2]>>,
     /// For each call of the diagram, how it has ended. Without that, the page has only its result.
     pub outcomes: Vec<Option<Outcome<()>>>,
+    /// The longest orders of the diagram's calls, if they must be linearizable.
+    pub orders: Vec<LongestOrder>,
 }
 
 impl ExternalRun {
@@ -93,6 +96,7 @@ impl ExternalRun {
             data::steps(diagram, |row| self.remarks[row].clone(), |row| self.updates(row));
         page["partitions"] = partitions.collect();
         page["properties"] = properties.collect();
+        page["orders"] = orders::described(&self.orders);
         viewer::page(&page)
     }
 

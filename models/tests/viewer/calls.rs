@@ -42,6 +42,34 @@ pub fn compares_two_distant_calls(user: &mut User) -> Seen {
     user.sees_everything_fit()
 }
 
+pub const ORDER_BUGS: &[Bug] = &[
+    ("this.faults = tvFaults(this.run)", "this.faults = []", "the partition"),
+    ("points[index] = next;", "points[index] = index;", "each point on its call"),
+    ("barsOf(it.illegal)", "[]", "the illegal call"),
+];
+
+pub fn sees_faults_and_the_longest_order(user: &mut User) -> Seen {
+    user.presses(&[C]);
+    user.reads("the partition", ".tv-fault-partition", "split replica 4 from the others")?;
+    user.reads("a crash", ".tv-fault-down", "replica 2 is down")?;
+    let are_placed = "(() => {
+        const { calls, orders } = JSON.parse(document.getElementById('data').textContent);
+        const dots = [...document.querySelectorAll('.tv-point')]
+            .map(dot => dot.getBoundingClientRect()).map(box => [box.x + 4, box.y + 4]);
+        return dots.length === orders[0].calls.length && dots.every(([x, y], place) => {
+            const { id, outcome } = calls[orders[0].calls[place]];
+            const bar = document.querySelector(`.tv-call[title^='${id} ']`).getBoundingClientRect();
+            return x >= bar.left - 1 && (x <= bar.right + 1 || outcome === 'unknown')
+                && Math.abs(y - bar.bottom) < 2 && x >= (dots[place - 1]?.[0] ?? 0);
+        });
+    })()";
+    user.browser.sees("each point on its call, from left to right", are_placed)?;
+    user.counts("the illegal call", ".tv-glyph.tv-illegal", 1)?;
+    user.reads("its place in the table", ".tv-call-table .tv-current", "illegal after")?;
+    user.clicks(".tv-fault-instant[title^='step 14,']")?;
+    user.is_at("the step of a lost message", 14)
+}
+
 pub const MANY_CALLS_BUGS: &[Bug] = &[
     ("timeline.fit(room)", "{}", "both contradicting calls"),
     ("this.reveal(bar, element);", "", "the first call"),
@@ -82,6 +110,7 @@ pub fn moves_among_many_calls(user: &mut User) -> Seen {
 pub fn sees_no_markup(user: &mut User) -> Seen {
     user.presses(&[C]);
     user.reads("the text of a bar", MARKED, HOSTILE)?;
+    user.reads("the text of a fault", ".tv-fault-partition", HOSTILE)?;
     user.reads("the text of the table", ".tv-call-table", HOSTILE)?;
     user.browser.sees("no markup", "document.images.length === 0")
 }

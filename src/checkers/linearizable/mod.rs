@@ -28,6 +28,7 @@ mod certificate;
 pub mod classifier;
 mod contradiction;
 pub mod frontier;
+mod longest;
 pub mod origins;
 mod pairing;
 mod parts;
@@ -42,6 +43,8 @@ mod trees;
 mod zones;
 
 pub use certificate::Certificate;
+#[doc(hidden)]
+pub use longest::{LongestOrder, longest_orders};
 pub use parts::judge;
 
 use std::time::Instant;

@@ -32,6 +32,7 @@
 //!   that must return next are tried. In any order that explains the rest, take the first of these
 //!   calls: those before it touch other parts, so it can be moved to the front.
 
+mod furthest;
 mod prepared;
 mod seen;
 pub mod shrinking;

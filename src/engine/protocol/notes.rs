@@ -7,6 +7,9 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
+use seedbed_checkers::linearizable::{LongestOrder, longest_orders};
+use seedbed_checkers::subject::Subject;
+
 use super::{Mark, NodeId};
 
 /// The notes of one evaluation.
@@ -23,6 +26,9 @@ pub struct Notes {
     /// The monitors that reported a violation, each with its index among them and its reason.
     #[doc(hidden)]
     pub monitors: Vec<(usize, String)>,
+    /// The longest orders of a history that must be linearizable, by the places of its calls.
+    #[doc(hidden)]
+    pub orders: Option<Vec<LongestOrder>>,
     /// The remarks of steps, each with the number of its step's effects before it.
     pub(crate) remarks: Vec<(usize, Remark)>,
     /// The remarks of each boot at the start of a run.
@@ -171,6 +177,16 @@ pub fn monitor(index: usize, reason: &str) {
     if is_recording() {
         NOTES.with_borrow_mut(|notes| notes.monitors.push((index, reason.to_owned())));
     }
+}
+
+/// Notes the longest orders of calls that must be linearizable. `places` has the place of each call
+/// in the world's history.
+#[cold]
+#[doc(hidden)]
+pub fn orders(calls: &dyn Subject, places: &[usize]) {
+    let orders = longest_orders(calls);
+    let placed = orders.iter().map(|order| order.renumbered(&|call| Some(places[call])));
+    NOTES.with_borrow_mut(|notes| notes.orders = Some(placed.collect()));
 }
 
 /// Evaluates a condition in a property, and returns it. If the condition is false, the

@@ -27,6 +27,7 @@ mod isolation;
 mod keys;
 mod limits;
 mod litmus;
+mod longest_orders;
 mod memory;
 mod misses;
 mod object;

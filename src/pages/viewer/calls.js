@@ -1,4 +1,4 @@
-// The view of the calls alone: a track for each client, and a bar for each call.
+// The view of the calls: a track for each client, a bar for each call, and the faults above them.
 
 /** The width of the column with the clients, in pixels. */
 const tvClientColumn = 60;
@@ -24,7 +24,8 @@ class TvCalls {
     this.run = viewer.run;
     this.idPrefix = `tv-${TvCalls.count++}-call-`;
     this.query = "";
-    this.timeline = new TvTimeline([], () => 0);
+    this.timeline = new TvTimeline([], [], () => 0);
+    this.faults = tvFaults(this.run);
     /** @type {Call | undefined} */
     this.selected = undefined;
     /** @type {Map<Call, HTMLElement>} */
@@ -56,8 +57,8 @@ class TvCalls {
     });
     const context = document.createElement("canvas").getContext("2d");
     if (context) context.font = `12px ${getComputedStyle(this.chart).fontFamily}`;
-    return new TvTimeline(calls, (call) => {
-      const widths = tvBarLabel(call).map((line) => context?.measureText(line).width ?? Infinity);
+    return new TvTimeline(calls, this.faults, (label) => {
+      const widths = label.map((line) => context?.measureText(line).width ?? Infinity);
       return Math.min(Math.max(...widths) + 18, tvWidestLabel);
     });
   }
@@ -78,10 +79,22 @@ class TvCalls {
         bars.map((bar) => this.bar(bar)),
       ),
     );
-    const sheet = tvHtml("div", "sheet", [this.axis(), ...tracks, this.cursor]);
+    const faults = timeline.faultTracks().map((bars, place) =>
+      this.track(
+        "fault-track",
+        place === 0 ? "Faults" : "",
+        bars.map((bar) => tvFaultBar(this.viewer, bar)),
+      ),
+    );
+    const sheet = tvHtml("div", "sheet", [this.axis(), ...faults, ...tracks, this.cursor]);
     sheet.style.width = `${tvClientColumn + timeline.width}px`;
     this.chart.style.setProperty("--tv-clients", `${tvClientColumn}px`);
     this.chart.replaceChildren(sheet);
+    const { top } = sheet.getBoundingClientRect();
+    // The points lie on the lower edges of the bars, where they hide no label.
+    /** @param {TvBar} bar */
+    const yOf = ({ call }) => (this.elements.get(call)?.getBoundingClientRect().bottom ?? 0) - top;
+    sheet.append(tvOrders(this.run.trace, timeline.bars, yOf));
     this.message.textContent = this.status();
     const { left, width } = timeline.markedSpan();
     this.chart.scrollLeft = left - (this.room() - width) / 2;
@@ -92,7 +105,8 @@ class TvCalls {
     const [shown, all] = [this.timeline.bars.length, this.run.trace.calls.length];
     if (shown === 0) return "No call matches the filter.";
     const count = `${shown < all ? `${shown} of ` : ""}${tvCount(all, "call")}`;
-    return `${count}. The axis has step numbers, and is not to scale.`;
+    const orders = tvOrdersText(this.run.trace);
+    return `${count}. The axis has step numbers, and is not to scale. ${orders}`;
   }
 
   /**
@@ -156,7 +170,8 @@ class TvCalls {
     const chosen = bars.find(({ call }) => call === this.selected);
     if (chosen && [chosen.call.invoked, chosen.call.ended].includes(step)) return chosen;
     if (step === this.run.last && marked.length > 0) return marked.at(-1);
-    return events.findLast((event) => event.step <= step)?.bar ?? bars.at(0);
+    const latest = events.findLast((event) => event.bar.call && event.step <= step)?.bar;
+    return latest?.call ? latest : bars.at(0);
   }
 
   /**
@@ -216,6 +231,7 @@ class TvCalls {
     const calls = this.timeline.marked.map((bar) => bar.call);
     if (this.selected && !this.selected.contradicts) calls.unshift(this.selected);
     const heads = ["Call", "Operation", "Outcome", "Node", "Invoked", "Ended"];
+    if (this.run.trace.orders?.length) heads.push("Order");
     const head = tvHtml(
       "tr",
       "",
@@ -242,6 +258,8 @@ class TvCalls {
       [link("invoked", call.invoked)],
       [call.ended !== null && link("ended", call.ended)],
     ].map((children) => tvHtml("td", "", children));
+    const { trace } = this.run;
+    if (trace.orders?.length) cells.push(tvHtml("td", "", [tvPlaceInOrder(trace, call)]));
     return tvHtml("tr", call === this.selected ? "current" : "", cells);
   }
 }

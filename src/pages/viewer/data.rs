@@ -13,8 +13,8 @@ use crate::world::{
     TransitionKind, Wording, Words, World,
 };
 
-use super::headline;
 use super::values::Values;
+use super::{headline, orders};
 
 /// What the page says about a run besides its steps.
 pub struct Heading<'a> {
@@ -52,6 +52,8 @@ pub fn data(heading: &Heading<'_>, replayed: &ReplayedRun, listing: &Listing) ->
     }
     let violated = replayed.violation.as_ref().map(|it| it.property.as_str());
     data["properties"] = run.properties(violated, listing.also_violated());
+    let last = run.world(diagram.rows.len() - 1);
+    data["orders"] = orders::described(&orders::of_run(last, diagram, violated));
     data
 }
 

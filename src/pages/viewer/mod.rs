@@ -11,6 +11,7 @@
 
 pub(super) mod data;
 pub(super) mod headline;
+pub(super) mod orders;
 mod values;
 
 use serde_json::Value;
@@ -37,6 +38,8 @@ pub const ASSETS: Assets<'static> = Assets {
         include_str!("drawing.js"),
         include_str!("diagram.js"),
         include_str!("timeline.js"),
+        include_str!("faults.js"),
+        include_str!("orders.js"),
         include_str!("calls.js"),
         include_str!("tree.js"),
         include_str!("cards.js"),

@@ -1,5 +1,5 @@
-// The layout of the view of the calls. As in Porcupine, the axis has the order of the invocations
-// and responses, and is stretched until the labels fit. Bars overlap only if their calls do.
+// The layout of the view of the calls. As in Porcupine, the axis has the order of the invocations,
+// responses and faults, and is stretched until the labels fit. Bars overlap only if their calls do.
 
 /**
  * @typedef {object} TvBar
@@ -8,7 +8,8 @@
  * @property {number} left
  * @property {number} right
  */
-/** @typedef {{ bar: TvBar, step: StepIndex, isEnd: boolean, x: number }} TvCallEvent */
+/** @typedef {Omit<TvBar, "call"> & { fault: TvFault, call?: undefined }} TvFaultBar */
+/** @typedef {{ bar: TvBar | TvFaultBar, step: StepIndex, isEnd: boolean, x: number }} TvEvent */
 
 /** The distance between consecutive events, in pixels. */
 const tvEventGap = 14;
@@ -18,15 +19,35 @@ const tvNarrowestMarked = 40;
 class TvTimeline {
   /**
    * @param {Call[]} calls In the order of their invocations.
-   * @param {(call: Call) => number} widthOf
+   * @param {TvFault[]} faults In the order in which they begin.
+   * @param {(label: string[]) => number} widthOf
    */
-  constructor(calls, widthOf) {
+  constructor(calls, faults, widthOf) {
     /** @type {TvBar[]} */
-    this.bars = calls.map((call) => ({ call, wanted: widthOf(call), left: 0, right: 0 }));
+    this.bars = calls.map((call) => ({
+      call,
+      wanted: widthOf(tvBarLabel(call)),
+      left: 0,
+      right: 0,
+    }));
+    /** @type {TvFaultBar[]} */
+    this.faults = faults.map((fault) => ({
+      fault,
+      wanted: widthOf([fault.text]),
+      left: 0,
+      right: 0,
+    }));
     this.marked = this.bars.filter((bar) => bar.call.contradicts);
-    /** @type {TvCallEvent[]} */
+    /** @type {TvEvent[]} */
     this.events = [];
-    // The sort is stable, so in one step a call ends before the next one begins.
+    // The sort is stable, so in one step a fault precedes the calls that it ends, and a call ends
+    // before the next one begins.
+    for (const bar of this.faults) {
+      const { kind, begins, ends } = bar.fault;
+      this.events.push({ bar, step: begins, isEnd: false, x: 0 });
+      if (ends !== null && kind !== "instant")
+        this.events.push({ bar, step: ends, isEnd: true, x: 0 });
+    }
     for (const bar of this.bars) {
       const { invoked, ended } = bar.call;
       this.events.push({ bar, step: invoked, isEnd: false, x: 0 });
@@ -52,24 +73,40 @@ class TvTimeline {
     return tracks.sort((one, other) => one.client - other.client);
   }
 
+  /** The bars of the faults, on as few tracks as possible. Instant faults have their own. */
+  faultTracks() {
+    /** @type {TvFaultBar[][]} */
+    const tracks = [];
+    for (const bar of this.faults.filter(({ fault }) => fault.kind !== "instant")) {
+      const free = tracks.find((bars) => bars[bars.length - 1].right <= bar.left);
+      if (free) free.push(bar);
+      else tracks.push([bar]);
+    }
+    const instant = this.faults.filter(({ fault }) => fault.kind === "instant");
+    return instant.length > 0 ? [...tracks, instant] : tracks;
+  }
+
   /**
    * @param {number} scale The factor for the distances between the contradicting calls.
    * @param {number} kept The width below which it does not compress a contradicting call.
    */
   place(scale, kept) {
-    const first = this.events.findIndex((event) => event.bar.call.contradicts);
-    const last = this.events.findLastIndex((event) => event.bar.call.contradicts);
+    const first = this.events.findIndex((event) => event.bar.call?.contradicts);
+    const last = this.events.findLastIndex((event) => event.bar.call?.contradicts);
     let x = 0;
     for (const [index, event] of this.events.entries()) {
       const { bar, isEnd } = event;
       const factor = index > first && index <= last ? scale : 1;
-      const least = bar.call.contradicts ? Math.min(bar.wanted, kept) : 0;
+      const least = bar.call?.contradicts ? Math.min(bar.wanted, kept) : 0;
       x += tvEventGap * factor;
       if (isEnd) x = Math.max(x, bar.left + least, bar.left + bar.wanted * factor);
       bar[isEnd ? "right" : "left"] = x;
       event.x = x;
     }
-    const pending = this.bars.filter((bar) => bar.call.ended === null);
+    const pending = [
+      ...this.bars.filter((bar) => bar.call.ended === null),
+      ...this.faults.filter((bar) => bar.fault.ends === null),
+    ];
     this.width = pending.reduce((end, bar) => Math.max(end, bar.left + bar.wanted), x + 32);
     for (const bar of pending) bar.right = this.width;
   }

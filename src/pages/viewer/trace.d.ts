@@ -4,6 +4,8 @@
 type StepIndex = number;
 /** An index into `Trace.nodes`. */
 type NodeIndex = number;
+/** An index into `Trace.calls`. */
+type CallIndex = number;
 /** An index into `Trace.values`. Equal values have equal indices. */
 type ValueIndex = number;
 
@@ -26,6 +28,8 @@ interface Trace {
   /** In the order in which they were sent. */
   messages: Message[];
   calls: Call[];
+  /** If the calls must be linearizable: an order for each independent part of the object. */
+  orders?: Order[];
   partitions: Partition[];
   /** If the run is a lasso, the steps from this one to the last repeat for ever. */
   cycle: StepIndex | null;
@@ -116,6 +120,13 @@ interface Call {
   outcome: "ok" | "failed" | "unknown" | null;
   /** Whether it is one of the calls that contradict each other. */
   contradicts?: true;
+}
+
+/** The longest legal order of some calls that respects real time. */
+interface Order {
+  calls: CallIndex[];
+  /** The calls that real time allows next, but whose results are illegal there. */
+  illegal: CallIndex[];
 }
 
 interface Partition {

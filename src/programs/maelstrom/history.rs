@@ -1,5 +1,10 @@
 //! The calls of a run as a history in JSON lines, which `seedbed judge` reads.
 
+use seedbed_judge::history::files::Files;
+use seedbed_judge::history::import::{self, NilReads, Reading};
+use seedbed_judge::linearizable::{self, LongestOrder};
+use seedbed_judge::object::Kv;
+use seedbed_judge::subject::Typed;
 use seedbed_support::sorting::CompactSort;
 use serde_json::{Value, json};
 
@@ -57,6 +62,21 @@ pub fn of(workload: Workload, run: &Run) -> History {
         format!("{{{fields},\"time\":{}}}\n", run.steps[*step].time / MILLISECOND)
     });
     History { text: text.collect(), calls: lines.iter().map(|line| line.call).collect() }
+}
+
+/// The longest linearizable orders of a run of `lin-kv`, by the indices of its calls. There are
+/// none if a response is malformed.
+pub fn longest_orders(run: &Run) -> Vec<LongestOrder> {
+    let history = of(Workload::LinKv, run);
+    let reading = Reading { nil_reads: Some(NilReads::Value), ..Reading::default() };
+    let files = Files::of_text(&history.text);
+    let Ok(recorded) = import::read_files::<Kv>(&files, &reading, None, &mut Vec::new()) else {
+        return Vec::new();
+    };
+    let calls = recorded.history.calls();
+    let orders = linearizable::longest_orders(&Typed::new(&Kv, calls));
+    let in_run = |call: usize| history.call_on(calls[call].line?);
+    orders.iter().map(|order| order.renumbered(&in_run)).collect()
 }
 
 /// The fields `f`, `key` and `value` of a call's line in the history, as JSON without braces;

@@ -103,6 +103,9 @@ fn a_long_run_hides_no_fault_and_no_cited_call() {
     let kept = steps.iter().filter(|step| step["kind"] == "fault" || step["decisive"] == true);
     let numbers = Vec::from_iter(kept.map(|step| step["number"].as_u64().unwrap() as usize));
     assert!(numbers[0] + 100 < steps.len(), "{numbers:?}");
+    let mut illegal = list(&page["orders"]).iter().flat_map(|order| list(&order["illegal"]));
+    let call = |index: &Value| &page["calls"][index.as_u64().unwrap() as usize];
+    assert!(illegal.any(|index| call(index)["outcome"] == "ok"), "{}", page["orders"]);
     for number in numbers {
         assert!(printed.contains(&format!("\n{number:>4} ")), "no step {number}: {printed}");
     }

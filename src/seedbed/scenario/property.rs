@@ -8,8 +8,9 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::judge::history::{self, Call, History};
 use crate::judge::object::Object;
+use crate::judge::subject::Typed;
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
-use crate::protocol::Protocol;
+use crate::protocol::{Protocol, notes};
 use crate::world::second_judge::Order;
 use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER, Skip};
 
@@ -179,6 +180,9 @@ impl<P: Protocol> Property<P> {
             let (history, places) = to_history(record, &as_object, |_| None);
             record.note_skip(without_read(&object, &history));
             let verdict = linearizable(&object, &history, BUDGET);
+            if notes::is_recording() {
+                notes::orders(&Typed::new(&object, history.calls()), &places);
+            }
             if let Some(second) = record.second_judge {
                 second.compare(&object, &history, Order::RealTime, &verdict);
             }
@@ -256,6 +260,9 @@ impl<P: Protocol> Property<P> {
             let name = |call: usize| record.name(places[call]);
             let calls = Calls::new(&object, &history, given).named(&name);
             let verdict = model.judge(&calls, BUDGET);
+            if notes::is_recording() && !untimed && total_order(model) == Some(Order::RealTime) {
+                notes::orders(calls.subject(), &places);
+            }
             let ignores_reads = || model.vacuity(&calls).map(|_| Skip::NoUndisturbedRead);
             record.note_skip(without_read(&object, &history).or_else(ignores_reads));
             if let Some((second, order)) = record.second_judge.zip(total_order(model)) {

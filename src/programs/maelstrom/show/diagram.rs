@@ -16,7 +16,7 @@ use seedbed::world::verify::Violation;
 use seedbed_support::small::by_insertion;
 
 use crate::harness::nemesis::Fault;
-use crate::harness::settings::name_of;
+use crate::harness::settings::{Workload, name_of};
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::time::{self, MILLISECOND};
 use crate::harness::verdict::Outcome;
@@ -26,7 +26,7 @@ use crate::maelstrom::show::cards;
 use crate::maelstrom::show::folding;
 use crate::maelstrom::show::headline;
 use crate::maelstrom::show::listing;
-use crate::maelstrom::{Test, Trace};
+use crate::maelstrom::{Test, Trace, history};
 
 /// The address of each lane of a diagram, in ascending order: all nodes, and the services in use.
 struct Lanes(Vec<Address>);
@@ -91,6 +91,9 @@ pub fn of(test: &Test, trace: &Trace) -> ExternalRun {
         drawn.details = calls.map(shown).collect();
     }
     drawn.outcomes.extend(run.calls.iter().map(|call| call.end.map(|end| drawn_as(end.outcome))));
+    if test.settings.workload == Workload::LinKv {
+        drawn.orders = history::longest_orders(run);
+    }
     add_faults(&mut drawn, trace);
     drawn
 }
