@@ -315,6 +315,10 @@ impl Model for Edited {
         self.unwrapped(input).is_ok_and(|own| self.inner.is_fair(own))
     }
 
+    fn is_random(&self, input: Input) -> bool {
+        self.unwrapped(input).is_ok_and(|own| self.inner.is_random(own))
+    }
+
     fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering {
         let (Some(one), Some(other)) = (self.wrapped(sort, one), self.wrapped(sort, other)) else {
             return self.inner.compare(sort, one, other);
