@@ -12,9 +12,11 @@ const STOPS: &str = "each bell stops";
 struct Config {
     has_bug: bool,
     reads_clock: bool,
+    /// The number of values of a choice that a call makes.
+    values: u32,
 }
 
-const BROKEN: Config = Config { has_bug: true, reads_clock: false };
+const BROKEN: Config = Config { has_bug: true, reads_clock: false, values: 1 };
 const FIXED: Config = Config { has_bug: false, ..BROKEN };
 
 /// Whether the bell rings. A call at node 0 rings that of node 1, or else sends it another message.
@@ -33,6 +35,9 @@ impl Protocol for Bell {
             Call(call, _) => {
                 if ctx.config.reads_clock {
                     let _ = ctx.now();
+                }
+                if ctx.config.values > 1 {
+                    ctx.choose(ctx.config.values);
                 }
                 ctx.send(NodeId(1), ctx.config.has_bug);
                 ctx.reply(call, ());
@@ -90,6 +95,20 @@ fn the_horizon_is_a_bound_if_a_node_reads_its_clock() {
     let trace = kept(&timed(BROKEN));
     assert_eq!(effect(timed(FIXED), &trace), TestEffect::Passes);
     assert_eq!(effect(timed(Config { reads_clock: true, ..FIXED }), &trace), TestEffect::Warns);
+}
+
+/// Such a scenario can only be simulated, and no search may list its choices.
+#[test]
+fn a_choice_among_very_many_values_is_a_bound() {
+    let mut trace = kept(&quiet(BROKEN));
+    assert_eq!(effect(quiet(Config { values: 9, ..FIXED }), &trace), TestEffect::Passes);
+    assert_eq!(effect(quiet(Config { values: 1 << 30, ..FIXED }), &trace), TestEffect::Warns);
+    let broken = quiet(Config { values: 1 << 30, ..BROKEN });
+    assert_eq!(effect(broken, &trace), TestEffect::Fails(QUIET.to_owned()));
+    trace.settings.calls = 2;
+    let choosing = |values| quiet(FIXED).workload(move |it| (NodeId(0), it.choose(values)));
+    assert_eq!(effect(choosing(9), &trace), TestEffect::Passes);
+    assert_eq!(effect(choosing(1 << 30), &trace), TestEffect::Warns);
 }
 
 #[test]

@@ -17,6 +17,7 @@ use super::alignment::{self, Alignment};
 use super::counterpart::Counterparts;
 use super::metered::metered;
 use super::resemblance::{Kept, shared_names_to_half};
+use super::substitute::with_few_choices;
 use super::{BadTrace, ReplayedRun, Trace, followed, replay_recorded, retiming, saved};
 
 /// The first step at which a saved trace differs from the run that follows it.
@@ -87,7 +88,8 @@ impl Adapted {
             Some(recorded.is_some_and(|recorded| recorded.property == found.property))
         };
         let [direct, around] = [false, true].map(|detours| {
-            let (run, counterparts) = alignment::greedy(&instance, &file.trace, detours);
+            let (run, counterparts) =
+                with_few_choices(|| alignment::greedy(&instance, &file.trace, detours));
             Adapted::aligned(&instance, file, &run, counterparts)
         });
         let are_same = (&direct.actions, direct.cycle) == (&around.actions, around.cycle);
@@ -170,7 +172,9 @@ impl Adapted {
     /// The run with other times, if it then has the saved violation, or omits fewer steps.
     pub fn retimed(self, file: &Trace) -> Adapted {
         let Some(property) = self.missed_violation(file) else { return self };
-        let runs = retiming::search(&self.instance, &file.trace, &self.counterparts, property);
+        let runs = with_few_choices(|| {
+            retiming::search(&self.instance, &file.trace, &self.counterparts, property)
+        });
         let loss = |it: &Adapted| (it.kept.is_little(), it.omitted);
         let mut best = self;
         for run in runs {

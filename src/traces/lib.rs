@@ -7,9 +7,9 @@
 
 #[doc(hidden)]
 pub mod adapted;
-mod alignment;
+pub(crate) mod alignment;
 mod broken;
-mod counterpart;
+pub(crate) mod counterpart;
 #[doc(hidden)]
 pub mod cycle;
 #[doc(hidden)]
@@ -44,7 +44,7 @@ pub mod saved;
 pub mod shrink;
 #[doc(hidden)]
 pub mod substitute;
-mod tokens;
+pub(crate) mod tokens;
 
 use std::sync::Arc;
 

@@ -7,9 +7,21 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::CallId;
-use crate::world::{Draws, Effort, Instance, Offer, Sort, Transition, TransitionKind, World};
+use crate::world::{
+    Draws, Effort, Instance, Offer, Sort, Transition, TransitionKind, World, with_choices_up_to,
+};
 
 use super::saved::Successor;
+
+/// The most lists of choices of one step that a search for substitutes tries.
+pub(super) const OUTCOMES_MAX: u32 = 4_096;
+
+/// Runs a search in which a step with very many lists of choices, such as one that draws an
+/// identifier, has only its first. Whoever judges the result must do so outside of the search.
+pub(super) fn with_few_choices<T>(search: impl FnOnce() -> T) -> T {
+    let (Ok(found) | Err(found)) = with_choices_up_to(OUTCOMES_MAX, search);
+    found
+}
 
 /// The client that makes a call, in a world with `clients` clients.
 pub fn client(call: CallId, clients: u32) -> u32 {

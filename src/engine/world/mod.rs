@@ -78,6 +78,7 @@ pub use settings::{BadParam, Clocks, Ignored, InFlight, Link, Links, Settings};
 pub use state::{
     Armed, Calls, Chance, Comeback, Component, Departure, Draws, Fate, Ghosts, Goal,
     InFlightMessage, LinkTimes, Offer, PendingState, Place, Topic, World, goes_after, is_newest,
+    with_choices_up_to,
 };
 pub(crate) use state::{Probe, discard_undeliverable, stays_behind};
 pub use step::CrashPoint;

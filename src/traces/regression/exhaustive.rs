@@ -10,7 +10,8 @@ use crate::Trace;
 use crate::check::{CheckOptions, CheckOutcome, SearchResult, model_check};
 use crate::metered::{has_long_eager_chains, metered};
 use crate::saved;
-use crate::world::{Budget, Budgets, ClockUse, Instance, Work};
+use crate::substitute::OUTCOMES_MAX;
+use crate::world::{Budget, Budgets, ClockUse, Instance, Work, World, with_choices_up_to};
 
 use super::saved_calls::SavedCalls;
 use super::subject::{Candidate, Subject};
@@ -57,7 +58,9 @@ pub enum Gap {
 
 pub(super) fn search(subject: &Subject<'_>) -> Searched {
     let Subject { instance, file, .. } = *subject;
-    if has_long_eager_chains(instance) {
+    // A search lists all its starts before it counts a transition.
+    let has_many_starts = World::initial_states(instance).nth(OUTCOMES_MAX as usize).is_some();
+    if has_many_starts || has_long_eager_chains(instance) {
         return Searched::Incomplete(Gap::Bound);
     }
     let (faults, impossible_fault) = budgets_of(instance, &file.trace);
@@ -65,7 +68,9 @@ pub(super) fn search(subject: &Subject<'_>) -> Searched {
     let work = Work::of(HANDLERS_MAX);
     let calls = SavedCalls::new(&metered(&narrow, &work), &file.trace);
     let options = CheckOptions { states_max: Some(TRANSITIONS_MAX), ..CheckOptions::default() };
-    let found = model_check(&calls.instance(), options);
+    let found = with_choices_up_to(OUTCOMES_MAX, || model_check(&calls.instance(), options));
+    let has_all_choices = found.is_ok() && !calls.has_left_out_choices();
+    let (Ok(found) | Err(found)) = found;
     if found.verdict.violation().is_some() {
         let actions = calls.with_workload_choices(instance, &found.trace);
         let candidate = actions.map(|actions| Candidate { actions, cycle: found.cycle });
@@ -73,7 +78,8 @@ pub(super) fn search(subject: &Subject<'_>) -> Searched {
             return Searched::Violated(Box::new(run));
         }
     }
-    let is_cut_off = found.evidence.cut_off.states > 0 || has_stopped_clocks(instance);
+    let is_cut_off =
+        found.evidence.cut_off.states > 0 || has_stopped_clocks(instance) || !has_all_choices;
     if found.verdict != CheckOutcome::Holds || work.is_exceeded() || is_cut_off {
         return Searched::Incomplete(Gap::Bound);
     }

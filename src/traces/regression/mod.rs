@@ -16,6 +16,7 @@ use std::fmt;
 
 use super::adapted::{Adapted, Change, has_violated_property};
 use super::file::Snapshot;
+use super::substitute::with_few_choices;
 use super::{BadTrace, Trace, followed};
 
 use exhaustive::Searched;
@@ -125,7 +126,7 @@ fn search(subject: &Subject<'_>) -> Searched {
         return Searched::Incomplete(Gap::NoClocks);
     }
     match exhaustive::search(subject) {
-        Searched::Incomplete(gap) => match seeds::search(subject) {
+        Searched::Incomplete(gap) => match with_few_choices(|| seeds::search(subject)) {
             Some(run) => Searched::Violated(Box::new(run)),
             None => Searched::Incomplete(gap),
         },

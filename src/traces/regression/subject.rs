@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::world::{Finding, Instance, Transition};
+use crate::world::{Finding, Instance, Transition, with_choices_up_to};
 use crate::{Trace, replay_recorded};
 
 /// A run that a search has found. It counts only if a replay confirms its violation.
@@ -35,7 +35,9 @@ impl Subject<'_> {
     /// The trace of a run, if its replay has a violation that is a regression.
     pub fn confirmed(&self, Candidate { actions, cycle }: &Candidate) -> Option<Trace> {
         let recorded = self.file.violation.as_ref();
-        let replayed = replay_recorded(self.instance, actions, recorded, *cycle).ok()?;
+        // A search may leave out choices, and so see a deadlock where there is none.
+        let replay = || replay_recorded(self.instance, actions, recorded, *cycle);
+        let replayed = with_choices_up_to(u32::MAX, replay).ok()?.ok()?;
         let violation = replayed.violation.filter(|found| self.is_regression(found))?;
         Some(Trace {
             trace: self.instance.stored_steps(actions),

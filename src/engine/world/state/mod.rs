@@ -34,4 +34,4 @@ pub use pending::{Armed, InFlightMessage, PendingState};
 pub(crate) use probe::Probe;
 pub use random_choices::{Chance, Comeback};
 pub use topic::Topic;
-pub(crate) use wide_choices::with_choices_up_to;
+pub use wide_choices::with_choices_up_to;

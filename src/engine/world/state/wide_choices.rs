@@ -19,7 +19,7 @@ impl Drop for Outer {
 
 /// Runs `work`, in which a step with more than `most` lists of choices has only its first ones.
 /// Returns the result as an error if there was such a step.
-pub(crate) fn with_choices_up_to<T>(most: u32, work: impl FnOnce() -> T) -> Result<T, T> {
+pub fn with_choices_up_to<T>(most: u32, work: impl FnOnce() -> T) -> Result<T, T> {
     let _outer = Outer(BOUND.replace((most, false)));
     let result = work();
     if BOUND.get().1 { Err(result) } else { Ok(result) }
