@@ -31,6 +31,8 @@ pub struct LatencyModel {
     /// For each link, by sender and receiver, the factor for its delays.
     slowness: Vec<u64>,
     nodes: usize,
+    /// The node that gets each message after the longest delay. All others then get the shortest.
+    pub(super) late_node: Option<NodeId>,
 }
 
 impl LatencyModel {
@@ -45,6 +47,7 @@ impl LatencyModel {
                 late_in_1000: 0,
                 slowness: vec![1; nodes * nodes],
                 nodes,
+                late_node: None,
             };
         }
         let longest = [2, 10, 40][pick(rng, 3)] * u64::from(instance.scale());
@@ -57,6 +60,7 @@ impl LatencyModel {
             late_in_1000,
             slowness: (0..nodes * nodes).map(|_| slowness()).collect(),
             nodes,
+            late_node: None,
         }
     }
 
@@ -65,12 +69,16 @@ impl LatencyModel {
     pub fn calm(&mut self) {
         self.slowness.fill(1);
         self.late_in_1000 = 0;
+        self.late_node = None;
     }
 
     /// The delay of one message, in ticks.
     #[inline]
     pub fn delay(&self, from: NodeId, to: NodeId, rng: &mut ChaCha8Rng) -> u64 {
         let (shortest, longest) = self.delay;
+        if let Some(late) = self.late_node {
+            return if to == late { longest } else { shortest };
+        }
         let ticks = if shortest == longest {
             shortest
         } else if self.extremes_in_1000 > 0 && chance(rng, self.extremes_in_1000) {

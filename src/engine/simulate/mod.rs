@@ -53,6 +53,25 @@
 //! A client waits for up to 4 units between two calls. If the scenario leaves `scale` at 1, the
 //! simulator divides a unit into 100 ticks, so that few events are due at the same time.
 //!
+//! # The second run
+//!
+//! In a world with clocks and faults, and without stated times, a seed whose run passes may have a
+//! second run: half of the seeds do, and all whose history had no read. Its faults are planned
+//! among the first `200 + 40 × nodes` events, and last up to twice as long as the longest armed
+//! timer. A *timeout* is a timer that fires after a fault, and that has so far been cancelled at
+//! least as often as it has fired. At each timeout:
+//!
+//! - in half of the cases, all faults end;
+//! - one other node gets its messages after the longest delay, and all others after the shortest,
+//!   until the next timeout;
+//! - each remaining node crashes and restarts at once in half of the cases, within the budget;
+//! - each client makes a quarter or a half of its calls in a burst. If the timeout has sent no
+//!   message, it does so only in a quarter of the cases.
+//!
+//! Between bursts the clients wait, unless nothing else is pending. They keep half of their calls
+//! until the faults have ended, and twice the longest timer has passed. The second run is the
+//! seed's run if it has a violation. Otherwise it only counts as an evaluation of the history.
+//!
 //! # The other schedulers
 //!
 //! `calibrated` differs from `latency` only in the length over which it spreads faults. That is the

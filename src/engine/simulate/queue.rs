@@ -18,7 +18,7 @@ use crate::world::{
 
 use super::faults::{chance, pick};
 use super::latency::LatencyModel;
-use super::timers::TimerModel;
+use super::timers::{TimerCounts, TimerModel};
 use enabled::Enabled;
 use radix_heap::RadixHeap;
 
@@ -93,6 +93,8 @@ pub struct Queue {
     order: ChaCha8Rng,
     latency: LatencyModel,
     timer_model: TimerModel,
+    /// What tells timeouts from other timers, if the run needs that.
+    pub timer_counts: Option<TimerCounts>,
     /// The slots of the messages that the last step sent.
     pub fresh: Vec<u32>,
     /// The clients that made a call in the last step, and those whose call ended.
@@ -128,6 +130,7 @@ impl Queue {
             order,
             latency,
             timer_model,
+            timer_counts: None,
             fresh: Vec::new(),
             called: Vec::new(),
             ended: Vec::new(),
@@ -226,6 +229,16 @@ impl Queue {
     pub fn has_timer_since(&self, tick: u64) -> bool {
         let mut running = self.timers.iter().flatten();
         running.any(|running| running.since <= tick && running.due > self.now)
+    }
+
+    /// The length in ticks of the longest timer that is armed.
+    pub fn longest_timer(&self) -> Option<u64> {
+        self.timers.iter().flatten().map(|running| running.due - running.since).max()
+    }
+
+    /// From now on, messages to this node take the longest delay, and all others the shortest.
+    pub fn make_late(&mut self, node: NodeId) {
+        self.latency.late_node = Some(node);
     }
 
     /// How many messages are in flight.
@@ -489,6 +502,9 @@ impl EffectSink for Queue {
         if let Some(at) = self.slot_of(node, timer) {
             let slot = self.armed[node.index()].swap_remove(at);
             self.timers[slot as usize] = None;
+            if let Some(counts) = &mut self.timer_counts {
+                counts.cancelled(timer);
+            }
         }
     }
 

@@ -30,6 +30,7 @@ mod final_phase;
 mod goals;
 mod injection;
 mod named_faults;
+mod second_run;
 mod setup;
 mod step;
 
@@ -225,11 +226,14 @@ pub fn run_calibrated(
     let calibrated_events = || calibration.events(instance);
     with_conditional(instance, &|instance| {
         let setup = Setup::draw(instance, seed, scheduler.of_seed(seed), &calibrated_events);
-        let mut simulator = Simulator::new(instance, seed, setup, sample_weight(seed) > 0);
-        if statistics == Statistics::Minimal && !is_audited(seed) {
-            simulator.hashed = Hashed::Nothing;
-        }
-        simulator.run()
+        let run = |setup| {
+            let mut simulator = Simulator::new(instance, seed, setup, sample_weight(seed) > 0);
+            if statistics == Statistics::Minimal && !is_audited(seed) {
+                simulator.hashed = Hashed::Nothing;
+            }
+            simulator.run()
+        };
+        second_run::after(run(setup), seed, &run)
     })
 }
 
@@ -313,6 +317,8 @@ struct Simulator {
     last_reply: Option<u64>,
     /// The ticks that a client waits before its next call.
     think_ticks: RangeInclusive<u64>,
+    /// When the clients may call, during the fault phase of a second run.
+    bursts: Option<second_run::Bursts>,
     /// Whether some links may be exempt from faults.
     targets_links: bool,
     hashed: Hashed,
@@ -327,8 +333,10 @@ struct Simulator {
 impl Simulator {
     fn new(instance: &Arc<Instance>, seed: u64, setup: Setup, audits_values: bool) -> Self {
         let is_by_latency = setup.scheduler.follows_due_times();
-        let mut faults = Stream::Faults.of(seed);
+        let source = setup.second_seed.unwrap_or(seed);
+        let mut faults = Stream::Faults.of(source);
         let plan = setup.plan(instance, &mut faults);
+        let bursts = setup.second_seed.map(|_| second_run::Bursts::draw(instance, &mut faults));
         let reads_state =
             |kind: Kind| !matches!(kind, Kind::History | Kind::Quiescent | Kind::Liveness(_));
         // The values of a run are freed with it.
@@ -339,13 +347,13 @@ impl Simulator {
             instance: Arc::clone(instance),
             system: System::new(Arc::clone(instance), &*machine),
             machine,
-            queue: setup.queue(instance, seed),
+            queue: setup.queue(instance, source),
             out: StepContext::new(Chooser::new(Chance::Drawn(Box::new(
-                Stream::ProtocolChoices.of(seed),
+                Stream::ProtocolChoices.of(source),
             )))),
             plan,
             faults,
-            processes: Stream::Clients.of(seed),
+            processes: Stream::Clients.of(source),
             evaluator: Evaluator::new(instance),
             evidence: RunEvidence::default(),
             goals: goals::Followed::all(instance, seed),
@@ -364,9 +372,11 @@ impl Simulator {
             fault_events: Vec::new(),
             last_reply: None,
             think_ticks: match is_by_latency || instance.settings().call_interval.is_some() {
+                _ if bursts.is_some() => 0..=second_run::burst_ticks(instance),
                 true => clients::stated_think_ticks(instance),
                 false => clients::usual_think_ticks(instance),
             },
+            bursts,
             targets_links: instance.settings().targets_links(),
             hashed: match is_by_latency || is_audited(seed) {
                 true => Hashed::EachState,
@@ -436,6 +446,7 @@ impl Simulator {
         self.outlast_partition();
         self.heal();
         let healed = self.queue.now;
+        self.end_bursts();
         self.until_done(self.handled + most + events_for(self.queue.in_flight()));
         if self.is_abandoned() {
             return;
@@ -554,6 +565,9 @@ impl Simulator {
                     return self.rare_timer(slot);
                 }
                 self.queue.take_timer(slot);
+                if self.bursts.is_some() && !self.healed {
+                    return self.fire_in_second_run(node, timer);
+                }
                 self.rare_step(node, TransitionKind::Fire(node, timer));
             }
             Due::Call(client) => self.call(client.into(), entry),
@@ -564,12 +578,7 @@ impl Simulator {
                 }
                 self.cancel(client.into(), number);
             }
-            Due::Heal => {
-                if self.system.partition.is_some() {
-                    self.happen(TransitionKind::Heal);
-                    self.queue.unpark();
-                }
-            }
+            Due::Heal => self.end_partition(),
             Due::Restart(node) => {
                 if self.system.node(node).status == Status::Down {
                     self.boot(node, TransitionKind::Restart(node));
@@ -577,12 +586,24 @@ impl Simulator {
             }
             Due::Resume(node) => {
                 if self.system.node(node).status == Status::Paused {
-                    self.happen(TransitionKind::Resume(node));
-                    self.queue.unpark();
+                    self.resume(node);
                 }
             }
             Due::Wake => self.faults_without_step(),
         }
+    }
+
+    /// Heals the partition, if there is one and it may end now.
+    fn end_partition(&mut self) {
+        if self.ends_partition() && self.queue.may_heal() {
+            self.happen(TransitionKind::Heal);
+            self.queue.unpark();
+        }
+    }
+
+    fn resume(&mut self, node: NodeId) {
+        self.happen(TransitionKind::Resume(node));
+        self.queue.unpark();
     }
 
     fn is_paused(&self, node: Option<NodeId>) -> bool {

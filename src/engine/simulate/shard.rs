@@ -21,7 +21,7 @@ use super::{Run, SimulateOptions, Simulation, seeds};
 /// of an unchanged scenario gets another run, or a search another result. Shards of other revisions
 /// are stale. Shards that record no revision have revision 0.
 #[doc(hidden)]
-pub const RULES_REVISION: u32 = 8;
+pub const RULES_REVISION: u32 = 9;
 
 /// The results of a range of seeds. The fields are those of [`Simulation`].
 #[derive(Clone, Debug, Serialize, Deserialize)]

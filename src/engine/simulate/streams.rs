@@ -14,6 +14,7 @@ pub(super) enum Stream {
     OverdueOrder = 6,
     FaultWindow = 7,
     Scheduler = 8,
+    SecondRun = 9,
 }
 
 impl Stream {

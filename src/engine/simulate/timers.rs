@@ -1,9 +1,9 @@
-//! How long the timers of a run take.
+//! How long the timers of a run take, and which of them are timeouts.
 
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Delay;
-use crate::world::{Clocks, Instance};
+use crate::world::{Clocks, Instance, Timer};
 
 use super::faults::{below, pick};
 
@@ -40,5 +40,33 @@ impl TimerModel {
             (u64::from(lo) * self.stretch.0 / 4, u64::from(hi) * self.stretch.1 / 4)
         });
         if lo == hi { lo } else { lo + below(rng, hi - lo + 1) }
+    }
+}
+
+/// For each timer, how much more often nodes have cancelled or restarted it than it has fired.
+#[derive(Debug, Default)]
+pub struct TimerCounts(Vec<i64>);
+
+impl TimerCounts {
+    /// Counts a timer that was disarmed or armed again before it fired.
+    #[cold]
+    pub fn cancelled(&mut self, timer: Timer) {
+        *self.of(timer) += 1;
+    }
+
+    /// Counts a timer that fires, and returns whether that is a *timeout*: so far, the timer was
+    /// cancelled at least as often as it fired. A periodic timer is none after its first firing.
+    pub fn fired(&mut self, timer: Timer) -> bool {
+        let surplus = self.of(timer);
+        *surplus -= 1;
+        *surplus >= -1
+    }
+
+    fn of(&mut self, timer: Timer) -> &mut i64 {
+        let index = timer.0 as usize;
+        if self.0.len() <= index {
+            self.0.resize(index + 1, 0);
+        }
+        &mut self.0[index]
     }
 }

@@ -90,7 +90,7 @@ impl Simulator {
     }
 
     pub(super) fn think(&mut self, client: usize) {
-        if !self.instance.eager {
+        if !self.instance.eager && self.bursts.as_mut().is_none_or(|it| it.admit(client)) {
             let (least, most) = self.think_ticks.clone().into_inner();
             let ticks = least + below(&mut self.processes, most - least + 1);
             self.queue.add(ticks, Due::Call(program_id(client)));

@@ -18,6 +18,8 @@ impl Simulator {
     pub(super) fn inject_faults(&mut self) {
         if self.queue.is_choosing() {
             return self.take_chosen_steps();
+        } else if self.bursts.is_some() {
+            return self.aim_at_timeouts();
         }
         self.wait_for_planned_time();
         if self.instance.settings().duration.is_some_and(|units| units > 0) {

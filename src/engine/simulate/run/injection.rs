@@ -160,6 +160,11 @@ impl Simulator {
 
     fn fault(&mut self, fault: Planned, last: NodeId) {
         let node = victim(&mut self.faults, &self.instance, last);
+        self.fault_at(fault, node);
+    }
+
+    /// Injects a fault, if it is possible now. `node` is its victim, if it has one.
+    pub(super) fn fault_at(&mut self, fault: Planned, node: NodeId) {
         let status = self.system.node(node).status;
         let running = matches!(status, Status::Up | Status::Paused);
         match fault {
@@ -175,7 +180,9 @@ impl Simulator {
             }
             Planned::Pause if status == Status::Up && self.system.spendable().pauses > 0 => {
                 self.happen(TransitionKind::Pause(node));
-                let ticks = pause_ticks(&mut self.faults, &self.instance);
+                let is_bounded = self.instance.settings().pause > 0;
+                let ticks = self.length_by_timers().filter(|_| !is_bounded);
+                let ticks = ticks.unwrap_or_else(|| pause_ticks(&mut self.faults, &self.instance));
                 self.queue.add(ticks, Due::Resume(node));
             }
             Planned::Partition
@@ -213,7 +220,10 @@ impl Simulator {
         }
         let partition = partitions[pick(&mut self.faults, partitions.len())];
         self.happen(TransitionKind::Partition(partition));
-        let ticks = partition_ticks(&mut self.faults, &self.instance);
+        let ticks = match self.length_by_timers() {
+            Some(ticks) => ticks.max(self.instance.shortest_partition().into()),
+            None => partition_ticks(&mut self.faults, &self.instance),
+        };
         if !self.instance.settings().lasting {
             self.queue.add(ticks, Due::Heal);
         }
@@ -230,7 +240,8 @@ impl Simulator {
     pub(super) fn crashed(&mut self, node: NodeId) {
         self.queue.unpark();
         if !self.instance.settings().is_crash_stop(node) {
-            let ticks = down_ticks(&mut self.faults, &self.instance);
+            let ticks = self.length_by_timers();
+            let ticks = ticks.unwrap_or_else(|| down_ticks(&mut self.faults, &self.instance));
             self.queue.add(ticks, Due::Restart(node));
         }
     }

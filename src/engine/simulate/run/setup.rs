@@ -4,14 +4,16 @@
 use std::sync::{Arc, OnceLock};
 
 use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::Rng;
 
-use crate::simulate::faults::{Plan, Window};
+use crate::simulate::faults::{Plan, Window, chance};
 use crate::simulate::queue::Queue;
 use crate::simulate::scheduler::{Extent, Policy, Scheduler};
 use crate::simulate::streams::Stream;
+use crate::simulate::timers::TimerCounts;
 use crate::world::{Instance, Settings};
 
-use super::{Simulator, events_until_done};
+use super::{Simulator, events_afterwards, events_until_done};
 
 /// The seeds whose pilot runs calibrate a world.
 const CALIBRATION_SEEDS: [u64; 3] = [0, 1, 2];
@@ -25,6 +27,8 @@ pub struct Setup {
     window: Option<Window>,
     /// Whether the run is a [`bounded_walk`](super::bounded_walk).
     pub(super) is_bounded: bool,
+    /// If this is the second run of its seed, the number from which it draws in place of the seed.
+    pub(super) second_seed: Option<u64>,
 }
 
 /// The usual length of one world's runs without faults, once [`Scheduler::Calibrated`] has needed
@@ -64,6 +68,15 @@ fn measured_window(instance: &Instance, seed: u64, events: &dyn Fn() -> u64) -> 
     Window::draw(&mut Stream::FaultWindow.of(seed), instance, events_until_done(instance), events)
 }
 
+/// Whether the settings say when calls or faults happen, or how long faults last.
+fn states_times(settings: &Settings) -> bool {
+    let Settings {
+        call_interval, fault_interval, partition_length, pause_length, downtime, ..
+    } = settings;
+    let ranges = [call_interval, fault_interval, partition_length, pause_length, downtime];
+    settings.duration.is_some_and(|units| units > 0) || ranges.iter().any(|range| range.is_some())
+}
+
 impl Setup {
     pub(super) fn draw(
         instance: &Arc<Instance>,
@@ -79,7 +92,28 @@ impl Setup {
                 events_until_done(instance),
             )),
         };
-        Setup { scheduler, window, is_bounded: false }
+        Setup { scheduler, window, is_bounded: false, second_seed: None }
+    }
+
+    /// The setup of the second run that follows a run with this one. Half of the seeds have one,
+    /// and all for which it `is_needed`. It would not keep to any times that the settings state.
+    pub(super) fn of_second_run(
+        self,
+        instance: &Instance,
+        seed: u64,
+        is_needed: bool,
+    ) -> Option<Setup> {
+        if !self.scheduler.follows_due_times()
+            || !instance.timed()
+            || !instance.has_faults()
+            || states_times(instance.settings())
+        {
+            return None;
+        }
+        let mut rng = Stream::SecondRun.of(seed);
+        let is_drawn = chance(&mut rng, 500);
+        let window = Some(Window { events: events_afterwards(instance) });
+        (is_drawn || is_needed).then(|| Setup { window, second_seed: Some(rng.next_u64()), ..self })
     }
 
     pub(super) fn plan(self, instance: &Instance, rng: &mut ChaCha8Rng) -> Plan {
@@ -94,6 +128,7 @@ impl Setup {
     pub(super) fn queue(self, instance: &Arc<Instance>, seed: u64) -> Queue {
         let streams = [Stream::MessageDelays, Stream::TimerDelays, Stream::OverdueOrder];
         let mut queue = Queue::new(instance, streams.map(|stream| stream.of(seed)));
+        queue.timer_counts = self.second_seed.map(|_| TimerCounts::default());
         if let Some(window) = self.window.filter(|_| !self.scheduler.follows_due_times()) {
             let Settings { nodes, clients, .. } = *instance.settings();
             let extent =
