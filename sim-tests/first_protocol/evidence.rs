@@ -70,6 +70,8 @@ fn a_call_or_a_fault_must_still_happen_but_no_timer() {
         ("n1's timer Renew fires", TestEffect::Passes),
         ("n1 crashes", TestEffect::Warns),
         ("lost: true from n0 to n1", TestEffect::Warns),
+        ("n1 gets true from n0, injecting fsync_failures#0", TestEffect::Warns),
+        ("connection 1 breaks at n1", TestEffect::Warns),
         ("p0#1 calls 7 at n0", TestEffect::Warns),
     ] {
         let mut trace = kept(&quiet(BROKEN));
@@ -109,6 +111,9 @@ fn a_choice_among_very_many_values_is_a_bound() {
     let choosing = |values| quiet(FIXED).workload(move |it| (NodeId(0), it.choose(values)));
     assert_eq!(effect(choosing(9), &trace), TestEffect::Passes);
     assert_eq!(effect(choosing(1 << 30), &trace), TestEffect::Warns);
+    let in_a_branch = quiet(FIXED)
+        .workload(|it| (NodeId(0), if it.choose(2) == 0 { 7 } else { it.choose(1 << 30) }));
+    assert_eq!(effect(in_a_branch, &trace), TestEffect::Warns);
 }
 
 #[test]

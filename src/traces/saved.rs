@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::protocol::connections::BREAKS;
 use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{CallId, Layers, NodeId, ProcessId};
 use crate::world::{
@@ -240,6 +241,13 @@ pub(super) fn costs(words: &str) -> Vec<Budget> {
         costs.extend([Budget::Crashes, Budget::Torn]);
     }
     costs
+}
+
+/// The names of the named faults that a step is or contains. A fault timer looks like any other.
+pub(super) fn named_faults(words: &str) -> impl Iterator<Item = &str> {
+    let injected = words.split(", injecting ").skip(1).filter_map(|it| Some(it.split_once('#')?.0));
+    let is_break = words.starts_with("connection ") && event(words).contains(" breaks at ");
+    injected.chain(is_break.then_some(BREAKS.name))
 }
 
 /// Whether a named fault happens within a step.

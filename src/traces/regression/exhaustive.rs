@@ -47,6 +47,8 @@ pub(super) enum Searched {
 pub enum Gap {
     #[error("the search of the runs with its calls and faults has reached a bound")]
     Bound,
+    #[error("the search of the runs with its calls and faults has ended at another violation")]
+    OtherViolation,
     /// No run has this call or fault of the trace.
     #[error("`{0}` no longer happens in any run")]
     Impossible(String),
@@ -69,13 +71,16 @@ pub(super) fn search(subject: &Subject<'_>) -> Searched {
     let calls = SavedCalls::new(&metered(&narrow, &work), &file.trace);
     let options = CheckOptions { states_max: Some(TRANSITIONS_MAX), ..CheckOptions::default() };
     let found = with_choices_up_to(OUTCOMES_MAX, || model_check(&calls.instance(), options));
-    let has_all_choices = found.is_ok() && !calls.has_left_out_choices();
+    let has_all_choices = found.is_ok();
     let (Ok(found) | Err(found)) = found;
     if found.verdict.violation().is_some() {
         let actions = calls.with_workload_choices(instance, &found.trace);
         let candidate = actions.map(|actions| Candidate { actions, cycle: found.cycle });
         if let Some(run) = candidate.and_then(|it| subject.confirmed(&it)) {
             return Searched::Violated(Box::new(run));
+        }
+        if has_all_choices && !work.is_exceeded() {
+            return Searched::Incomplete(Gap::OtherViolation);
         }
     }
     let is_cut_off =
@@ -99,6 +104,8 @@ fn budgets_of(instance: &Arc<Instance>, trace: &[String]) -> (Budgets, Option<us
     let mut impossible = None;
     for (step, words) in trace.iter().enumerate() {
         let mut is_possible = saved::failing_node(words).is_none_or(|it| instance.may_fail(it));
+        is_possible &= saved::named_faults(words)
+            .all(|name| instance.layers().possible_faults().any(|fault| fault.name == name));
         for budget in saved::costs(words) {
             if spent.get(budget) < own.get(budget) {
                 *spent.of(budget) += 1;

@@ -3,7 +3,6 @@
 use std::any::Any;
 use std::cmp::Ordering;
 use std::collections::{BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 use seedbed_checkers::verdict::Verdict as HistoryVerdict;
@@ -12,7 +11,7 @@ use seedbed_engine::{delegate, forward_queries, forward_settings, forward_values
 use crate::protocol::connections::Notice;
 use crate::protocol::{Attempt, CallId, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::saved::{self, Frame, Outline};
-use crate::substitute::{OUTCOMES_MAX, client};
+use crate::substitute::client;
 use crate::world::panics::catch;
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
@@ -35,8 +34,6 @@ struct Script {
     calls: HashMap<(u32, u16), SavedCall>,
     /// The steps of the calls that no workload has offered so far.
     missing: Mutex<BTreeSet<usize>>,
-    /// Whether a workload has had too many choices for a call that is not a saved one.
-    has_left_out_choices: AtomicBool,
 }
 
 struct SavedCall {
@@ -58,25 +55,8 @@ impl SavedCall {
 }
 
 impl Script {
-    /// The only call that a caller makes; `None` if its workload is free to choose.
-    fn draw(&self, machine: &dyn Machine, caller: &Caller) -> Option<Drawn> {
-        self.saved_call(machine, caller).or_else(|| self.first_of_very_many(machine, caller))
-    }
-
-    /// The call for the first choices, if the workload has too many for a search.
-    fn first_of_very_many(&self, machine: &dyn Machine, caller: &Caller) -> Option<Drawn> {
-        let mut chooser = Chooser::listed(Vec::new());
-        let call = catch(|| machine.choose_call(caller, &mut chooser)).ok()??;
-        let lists = chooser.choices.iter().map(|it| it.of).fold(1, u32::saturating_mul);
-        if lists <= OUTCOMES_MAX {
-            return None;
-        }
-        self.has_left_out_choices.store(true, Relaxed);
-        Some(Drawn { choices: vec![0; chooser.choices.len()], call })
-    }
-
     /// The saved call of a caller, if its workload can make that call now.
-    fn saved_call(&self, machine: &dyn Machine, caller: &Caller) -> Option<Drawn> {
+    fn draw(&self, machine: &dyn Machine, caller: &Caller) -> Option<Drawn> {
         let saved = self.calls.get(&(caller.client.into(), caller.number))?;
         let attempt = |listed: Vec<u32>| {
             let mut chooser = Chooser::listed(listed);
@@ -121,11 +101,7 @@ impl SavedCalls {
             }
             calls.insert((client(call, clients), call.number), saved);
         }
-        let script = Arc::new(Script {
-            calls,
-            missing: Mutex::new(missing),
-            has_left_out_choices: false.into(),
-        });
+        let script = Arc::new(Script { calls, missing: Mutex::new(missing) });
         SavedCalls { world: Arc::clone(world), script }
     }
 
@@ -140,11 +116,6 @@ impl SavedCalls {
     /// [`instance`](Self::instance).
     pub fn first_missing(&self) -> Option<usize> {
         self.script.missing.lock().expect("no workload runs under the lock").first().copied()
-    }
-
-    /// Whether a run of [`instance`](Self::instance) has lacked some choices of a further call.
-    pub fn has_left_out_choices(&self) -> bool {
-        self.script.has_left_out_choices.load(Relaxed)
     }
 
     /// Converts a run of [`instance`](Self::instance) into one of `plain`, whose workloads choose.

@@ -1,10 +1,11 @@
 //! The choices of eager calls. An action that lets an eager client go on also runs the handler of
 //! that client's next call, so the choices of that handler follow the action's own.
 
-use crate::world::step::{Input, StepEffect, Transition, next_choices};
+use crate::world::step::{Input, StepEffect, Transition};
 
 use super::global_state::World;
 use super::offers::{Draws, Listing};
+use super::wide_choices::next_within_bound;
 
 /// Whether a client may be able to call after a step: its call has ended, or its node is up again.
 pub(super) fn may_free_client(input: Input, effects: &[StepEffect]) -> bool {
@@ -48,7 +49,7 @@ impl World {
             } else if taken.len() <= action.choices.len() {
                 return vec![action.clone()];
             } else {
-                next = next_choices(&taken, &arities).filter(|_| draws == Draws::All);
+                next = if draws == Draws::All { next_within_bound(&taken, &arities) } else { None };
                 actions.push(Transition { choices: taken, ..action.clone() });
             }
         }

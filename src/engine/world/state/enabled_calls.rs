@@ -10,6 +10,7 @@ use crate::world::system::Status;
 
 use super::global_state::World;
 use super::offers::{Draws, Listing, NodeStep};
+use super::wide_choices::next_within_bound;
 
 /// What a workload does with one list of choices.
 struct Drawn {
@@ -48,7 +49,7 @@ impl World {
         let mut next = Some(Vec::new());
         while let Some(listed) = next {
             let drawn = self.draw(n, listed);
-            next = next_choices(&drawn.taken, &drawn.arities);
+            next = next_within_bound(&drawn.taken, &drawn.arities);
             if self.add_drawn(n, drawn, actions) && actions.draws() == Draws::First {
                 return;
             }

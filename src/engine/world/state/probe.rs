@@ -4,11 +4,11 @@ use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{Chooser, NodeId};
 use crate::world::base::State;
 use crate::world::base::panics::catch;
-use crate::world::step::{EffectSink, Input, StepContext, StepEffect, next_choices};
+use crate::world::step::{EffectSink, Input, StepContext, StepEffect};
 use crate::world::system::Part;
 
 use super::global_state::World;
-use super::wide_choices::are_listed;
+use super::wide_choices::next_within_bound;
 
 /// The result of a step that is not taken.
 pub(crate) struct Probe {
@@ -47,8 +47,7 @@ impl World {
         let mut next = Some(Vec::new());
         std::iter::from_fn(move || {
             let probe = self.probe(me, input, next.take()?, faults);
-            next =
-                next_choices(&probe.taken, &probe.arities).filter(|_| are_listed(&probe.arities));
+            next = next_within_bound(&probe.taken, &probe.arities);
             Some(probe)
         })
     }

@@ -3,6 +3,8 @@
 
 use std::cell::Cell;
 
+use crate::world::step::next_choices;
+
 thread_local! {
     /// The most lists of choices of a step that are listed, and whether some step has had more.
     static BOUND: Cell<(u32, bool)> = const { Cell::new((u32::MAX, false)) };
@@ -25,10 +27,11 @@ pub fn with_choices_up_to<T>(most: u32, work: impl FnOnce() -> T) -> Result<T, T
     if BOUND.get().1 { Err(result) } else { Ok(result) }
 }
 
-/// Whether further lists are wanted of a step whose choices have these numbers of values.
-pub(super) fn are_listed(arities: &[u32]) -> bool {
+/// The list of a step's choices that follows `taken`, unless the step has too many lists.
+pub(super) fn next_within_bound(taken: &[u32], arities: &[u32]) -> Option<Vec<u32>> {
+    let next = next_choices(taken, arities)?;
     let (most, was_exceeded) = BOUND.get();
     let is_exceeded = arities.iter().copied().fold(1, u32::saturating_mul) > most;
     BOUND.set((most, was_exceeded || is_exceeded));
-    !is_exceeded
+    (!is_exceeded).then_some(next)
 }
