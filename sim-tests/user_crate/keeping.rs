@@ -129,6 +129,7 @@ macro_rules! case {
 }
 
 case!(generated, token("token").clients(1));
+case!(same_again, token("token"));
 
 /// The sources don't show that this program has the test `hidden`.
 macro_rules! suite {

@@ -323,11 +323,12 @@ fn a_command_accepts_one_replay(user: &User) {
     let warned = user.tests("FIXED=1", "alone");
     warned.passes_with("may no longer detect its bug: it was adapted");
     warned.passes_with("`n1 pauses` no longer happens in any run");
+    another_test_does_not_settle_a_doubt(user, &path);
     let failed = user.tests("FIXED=1 SEEDBED_STRICT=1", "alone");
     failed.fails_with("may no longer detect its bug").fails_with("because SEEDBED_STRICT is set");
     assert_eq!(failed.command("run: "), warned.command("run: "));
     let accepted = user.types(&format!("FIXED=1 SEEDBED_STRICT=1 {}", warned.command("run: ")));
-    accepted.passes_with("its replay is accepted");
+    accepted.passes_with("its replay is accepted").passes_with("although it was adapted");
     user.tests("FIXED=1 SEEDBED_STRICT=1", "alone").passes_with("1 passed").lacks("seedbed: ");
     user.tests("CALM=1", "alone").fails_with(RETURNS);
     user.tests("FIXED=1 ELSEWHERE=1", "alone").passes_with("its replay is not the accepted one");
@@ -338,6 +339,19 @@ fn a_command_accepts_one_replay(user: &User) {
     edit(&user.keeps_only("listed"), |trace| trace["violation"]["property"] = "former".into());
     let listed = user.tests("FIXED=1 SEEDBED_STRICT=1", "listed");
     listed.fails_with("no longer has the property").lacks("holds");
+}
+
+/// `path` is a doubtful trace of the test `alone`.
+fn another_test_does_not_settle_a_doubt(user: &User, path: &Path) {
+    const DOUBT: &str = "may no longer detect its bug";
+    let owned_by = |test: &str| edit(path, |trace| trace["test"]["name"] = test.into());
+    // `alone` runs first, and has the same scenario.
+    owned_by("same_again");
+    let both = user.tests("FIXED=1", "-- alone same_again --test-threads=1");
+    both.passes_with("2 passed").passes_with(DOUBT);
+    owned_by("slow");
+    user.tests("FIXED=1 SEEDBED_STRICT=1", "-- --exact alone").fails_with(DOUBT);
+    owned_by("alone");
 }
 
 fn a_trace_that_another_program_replays_is_assigned_there(user: &User) {

@@ -40,13 +40,12 @@ impl TestScenarios<'_> {
                 it.scenario = name;
                 it.test = test;
             });
-            Some((with_accepted_replay(scenario, trace)?, fit))
+            let (trace, doubt) = with_accepted_replay(scenario, trace)?;
+            let destination = self.place_for(&source, &trace);
+            Some(Assignment { fit, source: source.clone(), destination, trace, doubt })
         };
         match chosen.and_then(renamed) {
-            Some((trace, fit)) => {
-                let destination = self.place_for(&source, &trace);
-                test_state::propose(Assignment { fit, source: source.clone(), destination, trace });
-            }
+            Some(assignment) => test_state::propose(assignment),
             // The command runs all tests, to find the one that has the trace's own scenario.
             None if named.is_none() && requested::scenario().as_ref() == Some(&file.scenario) => {}
             None => {
@@ -71,14 +70,20 @@ impl TestScenarios<'_> {
     }
 }
 
-/// A trace with a snapshot of today's replay, if it would get a warning without one. Its own steps
-/// stay, for when the bug comes back. `None` if nothing is left of the trace.
-fn with_accepted_replay(scenario: &AnyScenario, mut file: Trace) -> Option<Trace> {
+/// A trace with a snapshot of today's replay, if it would get a warning without one, and the doubt
+/// of that warning. Its own steps stay, for when the bug comes back. `None` if nothing is left of
+/// the trace.
+fn with_accepted_replay(
+    scenario: &AnyScenario,
+    mut file: Trace,
+) -> Option<(Trace, Option<String>)> {
     let replay = regressions::replay_past_bug(scenario, &file).ok()?;
-    if let (Some(Gap::Evidence(doubt)), Some(owner)) = (replay.gap, &mut file.test) {
-        owner.accepted = Some(doubt.snapshot);
-    }
-    Some(file)
+    let (Some(Gap::Evidence(doubt)), Some(owner)) = (replay.gap, &mut file.test) else {
+        return Some((file, None));
+    };
+    let words = doubt.to_string();
+    owner.accepted = Some(doubt.snapshot);
+    Some((file, Some(words)))
 }
 
 pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {

@@ -117,9 +117,9 @@ impl<'a> TestScenarios<'a> {
         file.test.as_ref().is_some_and(|owner| Some(&owner.id) == self.test.as_ref())
     }
 
-    /// Whether a trace names another test that exists.
+    /// Whether a trace names another test, which replays it too.
     pub fn is_of_other_test(&self, path: &Path, file: &Trace) -> bool {
-        matches!(self.relation(path, file), Relation::Other(_))
+        matches!(self.relation(path, file), Relation::Other(None))
     }
 
     fn claim(&self, path: &Path) -> Claim<'a> {

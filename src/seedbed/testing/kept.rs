@@ -55,9 +55,8 @@ pub(super) fn replay(
     };
     let is_adapted = replay.is_adapted || scenario.name != file.scenario;
     let doubt = matches!(replay.outcome, Outcome::Fixed).then(|| {
-        let gap = replay.gap.filter(|_| !tested.is_of_other_test(path, file));
         let of_scenario = || change_of_name_and_settings(tested, scenario, (path, file));
-        gap.map(|gap| of_gap(tested, path, &gap)).or_else(of_scenario)
+        replay.gap.map(|gap| of_gap(tested, path, &gap)).or_else(of_scenario)
     });
     let evidence = match replay.outcome {
         Outcome::Fixed => Evidence::AsExpected { is_adapted, violation: None },
@@ -83,6 +82,8 @@ pub(super) fn replay(
         other_programs::note_replayed(&tested.package, path);
     }
     match doubt.flatten() {
+        // The trace's own test reports its doubt, which this replay must not settle.
+        _ if tested.is_of_other_test(path, file) => {}
         Some(warning) if is_strict() => return strict_failure(tested, path, &warning),
         Some(warning) => test_state::note_doubtful(path, tested.position, warning),
         None => test_state::note_replayed(path, tested.position),

@@ -18,8 +18,8 @@ use crate::world::Settings;
 /// The files that some test of this process has replayed, or has warned of.
 static HANDLED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
-/// What an assignment adds to its message if it has accepted the trace's replay.
-const ACCEPTED: &str = "\n  its replay is accepted, and stands in the file under `accepted`";
+/// What an assignment adds to its message if it has accepted the trace's replay, before the doubt.
+const ACCEPTED: &str = "its replay is accepted, and stands in the file under `accepted`, although";
 
 thread_local! {
     static STATE: RefCell<TestState> = RefCell::default();
@@ -60,6 +60,8 @@ pub(super) struct Assignment {
     pub source: PathBuf,
     pub destination: PathBuf,
     pub trace: Trace,
+    /// Why the trace might pass with its bug, if its replay is accepted all the same.
+    pub doubt: Option<String>,
 }
 
 /// Records that the test runs some scenarios. Returns how many other lists it has run before it ran
@@ -132,13 +134,13 @@ fn mark_handled(path: &Path) -> bool {
 impl Drop for TestState {
     fn drop(&mut self) {
         let mut lines = Vec::new();
-        if let Some(Assignment { source, destination, trace, .. }) = &self.assignment {
+        if let Some(Assignment { source, destination, trace, doubt, .. }) = &self.assignment {
             self.warnings.remove(source);
             let (file, scenario) = (destination.display(), &trace.scenario);
             let test = trace.test.as_ref().map(|it| format!(" in the test `{}`", it.id.name));
             let test = test.unwrap_or_default();
-            let is_accepted = trace.test.as_ref().is_some_and(|owner| owner.accepted.is_some());
-            let accepted = if is_accepted { ACCEPTED } else { "" };
+            let accepted = doubt.as_ref().map(|doubt| format!("\n  {ACCEPTED} {doubt}"));
+            let accepted = accepted.unwrap_or_default();
             lines.push(match trace.write(destination) {
                 Ok(()) => {
                     format!("{file} is now a regression trace of `{scenario}`{test}{accepted}")
