@@ -45,6 +45,7 @@ enum Case {
     BugIsGone,
     /// The check of the edited protocol has no verdict.
     UnknownWarns,
+    /// This breaks the law, because nothing shows that the bug is gone.
     UnknownPasses,
     FixPasses,
     FixNeedsAcceptance,
@@ -199,7 +200,8 @@ fn assert_law(is_chosen: impl Fn(&AnyScenario) -> bool) -> usize {
     }
     results.print();
     let mut unlawful = results.variants.clone();
-    unlawful.retain(|(.., case), _| [Case::BugPasses, Case::FixFails].contains(case));
+    let breaches = [Case::BugPasses, Case::UnknownPasses, Case::FixFails];
+    unlawful.retain(|(.., case), _| breaches.contains(case));
     assert!(unlawful.is_empty(), "{unlawful:#?}");
     assert!(results.count(Case::FixPasses) + results.count(Case::FixNeedsAcceptance) > 0);
     let failing = results.count(Case::BugFails);
