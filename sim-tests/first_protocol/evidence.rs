@@ -92,11 +92,13 @@ fn a_call_must_keep_its_node_and_its_arguments() {
 }
 
 #[test]
-fn the_horizon_is_a_bound_if_a_node_reads_its_clock() {
+fn the_horizon_is_a_bound_if_a_clock_is_read() {
     let timed = |config| quiet(config).clocks(Clocks::Perfect).delay(0..=1).horizon(2);
     let trace = kept(&timed(BROKEN));
     assert_eq!(effect(timed(FIXED), &trace), TestEffect::Passes);
     assert_eq!(effect(timed(Config { reads_clock: true, ..FIXED }), &trace), TestEffect::Warns);
+    let judged_by_time = timed(FIXED).always("early", |system| system.clock(NodeId(0)) < 100);
+    assert_eq!(effect(judged_by_time, &trace), TestEffect::Warns);
 }
 
 /// Such a scenario can only be simulated, and no search may list its choices.

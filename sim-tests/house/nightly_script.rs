@@ -221,5 +221,5 @@ fn a_stale_or_missing_report_fails_and_so_does_an_unexpected_verdict() {
 fn an_unknown_part_is_refused_before_any_part_runs() {
     let night = Checkout::new().run(&["loom", "lom"]);
     assert_eq!((night.status, night.commands.len()), (Some(2), 0));
-    assert!(night.output.contains("no part 'lom'. The parts are: engines "), "{}", night.output);
+    assert!(night.output.contains("no part 'lom'. The parts are: quick "), "{}", night.output);
 }

@@ -127,8 +127,7 @@ fn budgets_of(instance: &Arc<Instance>, trace: &[String]) -> (Budgets, Option<us
 /// Whether the search has stopped clocks that somebody reads. The horizon is a bound, too, and a
 /// longer lease may have moved the bug beyond it.
 fn has_stopped_clocks(instance: &Instance) -> bool {
-    let machine = &instance.machine;
-    instance.timed() && (machine.clock_use() != ClockUse::Unread || machine.judges_by_clock())
+    instance.timed() && instance.machine.clock_use() != ClockUse::Unread
 }
 
 fn is_untested(found: &SearchResult, property: &str) -> bool {
