@@ -99,8 +99,8 @@ pub fn judge(
     };
     let weakness = match &replay.change {
         Some(change) => Weakness::Adapted(change.clone()),
-        None if !repeats_its_cycle(replay) => Weakness::CycleEnds,
         None if !is_judged => Weakness::Undecided,
+        None if !repeats_its_cycle(replay) => Weakness::CycleEnds,
         None => return Ok(Judgement::RecordedRun),
     };
     let snapshot = Snapshot { is_judged, trace: replay.instance.stored_steps(&replay.actions) };
