@@ -128,16 +128,21 @@ fn the_remaining_nodes_are_renumbered() {
 
 /// Shrinks the first failing run of a scenario's large world, without the checker.
 fn first_failure_shrunk(name: &str) -> Shrinking {
+    failure_shrunk(name, 0)
+}
+
+/// Like [`first_failure_shrunk`], for the seeds from `first_seed` on.
+fn failure_shrunk(name: &str, first_seed: u64) -> Shrinking {
     let catalogue = scenarios();
     let scenario = named(&catalogue, name).expect("it is in the catalogue");
     let options = ShrinkOptions { states_max: 0, ..ShrinkOptions::default() };
-    scenario.shrink(&first_failure(scenario), options).expect("it violates a property")
+    scenario.shrink(&first_failure(scenario, first_seed), options).expect("it violates a property")
 }
 
-/// The first run of a scenario's large world that fails.
-fn first_failure(scenario: &AnyScenario) -> TraceFile {
+/// The first run of a scenario's large world that fails, from `first_seed` on.
+fn first_failure(scenario: &AnyScenario, first_seed: u64) -> TraceFile {
     let how = SimulateOptions {
-        seeds: 0..2000,
+        seeds: first_seed..2000,
         jobs: 1,
         until_failure: true,
         refine: 0,
@@ -165,7 +170,7 @@ fn first_failure(scenario: &AnyScenario) -> TraceFile {
 #[test]
 #[ignore = "slow"]
 fn a_run_that_cannot_shrink_is_replaced_by_that_of_a_fresh_seed() {
-    let found = first_failure_shrunk("gossip/skewed");
+    let found = failure_shrunk("gossip/skewed", 40);
     assert!(found.before.calls > 10 && found.before.steps > 100, "{:?}", found.before);
     assert!(found.after.calls <= 4 && found.after.steps <= 20, "{:?}", found.after);
 }
@@ -187,7 +192,7 @@ fn a_client_makes_its_first_calls_where_it_made_later_ones() {
 fn a_call_that_never_returns_is_found_again() {
     let catalogue = scenarios();
     let scenario = named(&catalogue, "term-election/refuses-again").expect("it is there");
-    let file = first_failure(scenario);
+    let file = first_failure(scenario, 0);
     let again = scenario.replay(&file).expect("it can be replayed").violation;
     let property = again.map(|violation| violation.property);
     assert_eq!(property.as_deref(), Some(CALLS_RETURN));
