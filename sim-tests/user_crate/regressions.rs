@@ -160,6 +160,7 @@ fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
     a_trace_is_not_taken_by_another_scenario(&user);
     a_trace_that_may_miss_its_bug_is_named(&user);
     a_command_accepts_one_replay(&user);
+    another_test_does_not_settle_a_doubt(&user);
     a_trace_that_another_program_replays_is_assigned_there(&user);
     a_trace_is_found_in_subfolders_and_in_the_root(&user);
     a_file_that_is_not_read_is_named(&user);
@@ -323,7 +324,6 @@ fn a_command_accepts_one_replay(user: &User) {
     let warned = user.tests("FIXED=1", "alone");
     warned.passes_with("may no longer detect its bug: it was adapted");
     warned.passes_with("`n1 pauses` no longer happens in any run");
-    another_test_does_not_settle_a_doubt(user, &path);
     let failed = user.tests("FIXED=1 SEEDBED_STRICT=1", "alone");
     failed.fails_with("may no longer detect its bug").fails_with("because SEEDBED_STRICT is set");
     assert_eq!(failed.command("run: "), warned.command("run: "));
@@ -341,17 +341,17 @@ fn a_command_accepts_one_replay(user: &User) {
     listed.fails_with("no longer has the property").lacks("holds");
 }
 
-/// `path` is a doubtful trace of the test `alone`.
-fn another_test_does_not_settle_a_doubt(user: &User, path: &Path) {
+fn another_test_does_not_settle_a_doubt(user: &User) {
     const DOUBT: &str = "may no longer detect its bug";
-    let owned_by = |test: &str| edit(path, |trace| trace["test"]["name"] = test.into());
+    let path = user.keeps_only("alone");
+    edit(&path, |trace| trace["violation"]["property"] = "former".into());
+    let owned_by = |test: &str| edit(&path, |trace| trace["test"]["name"] = test.into());
     // `alone` runs first, and has the same scenario.
     owned_by("same_again");
     let both = user.tests("FIXED=1", "-- alone same_again --test-threads=1");
     both.passes_with("2 passed").passes_with(DOUBT);
     owned_by("slow");
     user.tests("FIXED=1 SEEDBED_STRICT=1", "-- --exact alone").fails_with(DOUBT);
-    owned_by("alone");
 }
 
 fn a_trace_that_another_program_replays_is_assigned_there(user: &User) {
