@@ -16,7 +16,7 @@ use seedbed::report::regressions::TestEffect;
 use seedbed::scenario::{AnyScenario, Expect};
 use seedbed::testing::{Suite, TestOptions};
 use seedbed::trace::Trace;
-use seedbed::world::Instance;
+use seedbed::world::{Instance, Settings};
 
 use wrapper::Edit;
 
@@ -111,10 +111,10 @@ fn kept_traces(broken: &AnyScenario, property: &str) -> Vec<(Finder, Trace)> {
     [Finder::Check, Finder::Seeds].into_iter().filter_map(kept).collect()
 }
 
-/// Whether the check of an edited variant finds its bug; `None` if it has no verdict.
-fn has_bug(edited: &AnyScenario, property: &str) -> Option<bool> {
+/// Whether the check of an edited variant finds its bug in a world; `None` if it has no verdict.
+fn has_bug(edited: &AnyScenario, world: &Settings, property: &str) -> Option<bool> {
     let options = CheckOptions { states_max: Some(TRANSITIONS_MAX), ..CheckOptions::default() };
-    let report = edited.without_guide().model_check(&edited.small_settings(), options);
+    let report = edited.without_guide().model_check(world, options);
     match report.expect("it is valid").verdict {
         CheckOutcome::Violated(found) => Some(found.property == property),
         CheckOutcome::Incomplete { .. } => None,
@@ -150,7 +150,12 @@ fn test_edit(
             Some(_) => Case::OtherPropertyFails,
             None => {
                 let is_silent = effect == TestEffect::Passes;
-                match *oracle.get_or_insert_with(|| has_bug(&edited, property)) {
+                let in_small = || has_bug(&edited, &edited.small_settings(), property);
+                let mut is_broken = *oracle.get_or_insert_with(in_small);
+                if is_broken.is_none() && is_silent {
+                    is_broken = has_bug(&edited, &trace.settings, property);
+                }
+                match is_broken {
                     Some(true) if is_silent => Case::BugPasses,
                     Some(true) => Case::BugWarns,
                     Some(false) => Case::BugIsGone,

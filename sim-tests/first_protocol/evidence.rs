@@ -127,6 +127,17 @@ fn a_declared_bound_that_cuts_off_a_state_is_reached() {
     assert_eq!(effect(bounded, &trace), TestEffect::Warns);
 }
 
+/// The world of a shrunk trace may have too few calls for the progress of a correct protocol.
+#[test]
+fn a_lack_of_progress_counts_only_for_the_property_of_the_trace() {
+    let rings = |system: &seedbed::scenario::System<'_, Bell>| system.nodes().any(|bell| bell.0);
+    let mut trace = kept(&quiet(BROKEN));
+    assert_eq!(effect(quiet(FIXED).eventually(STOPS, rings), &trace), TestEffect::Warns);
+    trace.violation.as_mut().expect("it is a counterexample").property = STOPS.to_owned();
+    let own = effect(quiet(FIXED).eventually(STOPS, rings), &trace);
+    assert_eq!(own, TestEffect::Fails(STOPS.to_owned()));
+}
+
 #[test]
 fn a_search_that_never_tests_the_property_is_no_evidence() {
     let rings = |system: &seedbed::scenario::System<'_, Bell>| system.nodes().any(|bell| bell.0);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::world::{Finding, Instance, Transition, with_choices_up_to};
+use crate::world::{Cause, Finding, Instance, Transition, with_choices_up_to};
 use crate::{Trace, replay_recorded};
 
 /// A run that a search has found. It counts only if a replay confirms its violation.
@@ -28,8 +28,18 @@ impl Subject<'_> {
         Some(self.instance.current_property(&recorded.property))
     }
 
+    /// Shrinking has given the trace a world in which a correct protocol may make no progress: with
+    /// one call for each client, nobody releases a lock. So a lack of progress counts only for the
+    /// trace's own property.
     pub fn is_regression(&self, violation: &Finding) -> bool {
-        Some(violation.property.as_str()) != self.expected
+        use Cause::{AtQuiescence, Deadlock, NeverQuiescent, NoProgress, Unanswered};
+        let property = violation.property.as_str();
+        let lacks_progress = matches!(
+            violation.cause,
+            AtQuiescence | Deadlock | NeverQuiescent | NoProgress | Unanswered
+        );
+        let is_other = self.property().is_some_and(|own| own != property);
+        Some(property) != self.expected && !(lacks_progress && is_other)
     }
 
     /// The trace of a run, if its replay has a violation that is a regression.
