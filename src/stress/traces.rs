@@ -19,7 +19,7 @@ use serde_json::json;
 use crate::case::{Case, Id};
 use crate::simulation::Trace;
 
-const FORMAT: Format = Format { key: "test_trace_version", version: 1 };
+const FORMAT: Format = Format { key: "test_trace_version", version: 2 };
 /// The most characters of a test's name in the name of a file.
 const NAME_MAX: usize = 100;
 

@@ -36,6 +36,9 @@ pub enum Rules {
     /// without a system call. Virtual sockets get `sendmmsg` and `recvmmsg`, and datagrams are sent
     /// with their control messages and options.
     V5,
+    /// The sixth revision. A file has one identity in a run, and sockets have the buffers, the
+    /// timeouts and the options of Linux.
+    V6,
 }
 
 /// The settings with which a program is started: its command line, environment, seed and limits.

@@ -9,7 +9,7 @@
 //! x86-64 or arm64; see [`availability`]. A [`RealProcess`] runs anywhere, in real time.
 //!
 //! A seed repeats its run only under the same revision of the [`Rules`]. This page describes the
-//! latest one, [`Rules::V5`], which a caller must select in [`Launch::rules`]. The default is the
+//! latest one, [`Rules::V6`], which a caller must select in [`Launch::rules`]. The default is the
 //! first revision. The documentation of each revision says what it adds.
 //!
 //! On x86-64, a node in each of these runtimes has given the same run 20 times, without special

@@ -18,7 +18,7 @@ use seedbed_supervisor::local::{
     Tracer, waiting_threads, with_tracer,
 };
 use seedbed_supervisor::network::Interface;
-use seedbed_supervisor::{Failure, Launch, Output, Rules, Site, Switch};
+use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
 use super::run::{ENDS, PASSES, Plan, Run};
 use crate::case::Case;
@@ -134,7 +134,9 @@ impl<'a> Machine<'a> {
         launch.arguments.clone_from(&invocation.arguments);
         launch.environment.clone_from(&invocation.environment);
         launch.environment.push(("TMPDIR".to_owned(), "/tmp".to_owned()));
-        (launch.seed, launch.rules, launch.processors) = (plan.seed, Rules::V5, self.processors);
+        launch.seed = plan.seed;
+        launch.rules = plan.revision.supervisor();
+        launch.processors = self.processors;
         (launch.memory_max, launch.cpu_max) = (self.limits.memory, self.limits.cpu_limit);
         // Some generators of random numbers are seeded from a clock.
         let time_of_day = Random::new(plan.seed, "clock").below(DAY * NANOSECONDS).cast_signed();

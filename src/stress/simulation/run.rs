@@ -9,13 +9,39 @@ use seedbed_programs::harness::preemptions::PlannedPreemption;
 use seedbed_programs::harness::stacks::Stacks;
 use seedbed_programs::harness::time::Time;
 use seedbed_supervisor::local::{Denied, Usage};
-use seedbed_supervisor::{Preemption, Site, Switch};
+use seedbed_supervisor::{Preemption, Rules, Site, Switch};
 use serde::{Deserialize, Serialize};
 
 /// The property that a test exits with 0.
 pub const PASSES: &str = "the test passes";
 /// The property that a test does not hang.
 pub const ENDS: &str = "the test ends";
+
+/// A revision of the rules by which a test runs. New runs have the latest revision, which is the
+/// default, and a stored trace keeps its own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Revision {
+    /// The rules of traces of version 1.
+    First,
+    /// The supervisor has [`Rules::V6`].
+    #[default]
+    FileIdentity,
+}
+
+impl Revision {
+    fn first() -> Revision {
+        Revision::First
+    }
+
+    /// The supervisor's rules in this revision.
+    pub fn supervisor(self) -> Rules {
+        match self {
+            Revision::First => Rules::V5,
+            Revision::FileIdentity => Rules::V6,
+        }
+    }
+}
 
 /// All that a run depends on, besides the test's files and variables.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -25,13 +51,15 @@ pub struct Plan {
     pub preemptions: Vec<PlannedPreemption>,
     /// The loops without a system call in which time slices end.
     pub busy_loops: Vec<Site>,
+    #[serde(default = "Revision::first")]
+    pub revision: Revision,
 }
 
 impl Plan {
     pub fn new(seed: u64, preemptions: Vec<Preemption>, busy_loops: &[Site]) -> Plan {
         let planned = |preemption| PlannedPreemption { time: 0, node: 0, preemption };
         let preemptions = preemptions.into_iter().map(planned).collect();
-        Plan { seed, preemptions, busy_loops: busy_loops.to_vec() }
+        Plan { seed, preemptions, busy_loops: busy_loops.to_vec(), revision: Revision::default() }
     }
 }
 

@@ -39,8 +39,8 @@ pub fn run(launch: &Launch) -> Vec<Output> {
 }
 
 /// A copy of `launch` for each revision of the rules.
-pub fn under_all_rules(launch: &Launch) -> [Launch; 5] {
-    [Rules::V1, Rules::V2, Rules::V3, Rules::V4, Rules::V5].map(|rules| {
+pub fn under_all_rules(launch: &Launch) -> [Launch; 6] {
+    [Rules::V1, Rules::V2, Rules::V3, Rules::V4, Rules::V5, Rules::V6].map(|rules| {
         let mut launch = launch.clone();
         launch.rules = rules;
         launch
