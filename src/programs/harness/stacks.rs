@@ -72,8 +72,9 @@ impl Waiter {
                 let all = Vec::from_iter(all.iter().map(i32::to_string)).join(" or ");
                 &format!("waits for file descriptor {}", excerpt(&all, 100))
             }
-            Awaited::Time => "sleeps",
-            Awaited::Signal => "waits for a signal",
+            Awaited::Time if self.deadline.is_some() => "sleeps",
+            // Only a signal ends a wait for a time that never comes.
+            Awaited::Time | Awaited::Signal => "waits for a signal",
             Awaited::Child => "waits for a child process",
             Awaited::Disk => "waits for a sync",
             Awaited::Acknowledgement => "waits for a socket's data to be acknowledged",
