@@ -20,6 +20,9 @@ const DETAILS: &str = "\
     model allows the calls that clients made on any system.";
 
 fn main() -> ExitCode {
+    if let Some(status) = cargo_seedbed::run_helper() {
+        return status;
+    }
     let mut extension = seedbed_programs::extension();
     extension.augment = |command| {
         let command = command.about(SUMMARY).long_about(format!("{SUMMARY}\n\n{DETAILS}"));

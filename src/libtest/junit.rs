@@ -283,7 +283,7 @@ fn testcase(case: &TestCase, names: &mut Names, more: &str, inside: Option<Strin
 }
 
 /// Escapes a text for XML, which can't represent U+FFFE and U+FFFF.
-fn escaped(text: &str) -> String {
+pub fn escaped(text: &str) -> String {
     markup::escaped(&text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
 

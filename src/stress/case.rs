@@ -2,7 +2,6 @@
 
 use std::fmt::{self, Display};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
@@ -46,12 +45,8 @@ impl Invocation {
         })
     }
 
-    /// The command for a native run, whose standard input is empty.
-    pub fn command(&self) -> Command {
-        let mut command = Command::new(&self.program);
-        command.args(&self.arguments).current_dir(&self.folder).stdin(Stdio::null());
-        command.env_clear().envs(self.environment.iter().cloned());
-        command
+    pub fn variable(&self, name: &str) -> Option<&str> {
+        self.environment.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 }
 
@@ -60,7 +55,40 @@ impl Invocation {
 pub enum Harness {
     /// Rust's own harness, whose first thread only waits for the test's thread.
     Libtest,
-    Other,
+    /// That of a target with `harness = false`.
+    Custom,
+    /// That of any command, which may be a test binary of Rust.
+    Unknown,
+}
+
+impl Harness {
+    /// Whether the `output` of a process that has exited with 0 shows that libtest has not run a
+    /// test to its end. Other harnesses have only their exit status.
+    pub fn lacks_evidence(self, output: &str) -> bool {
+        let is_libtest = match self {
+            Harness::Libtest => true,
+            Harness::Custom => false,
+            Harness::Unknown => begins_like_libtest(output),
+        };
+        is_libtest && !counts_a_pass(output)
+    }
+}
+
+/// Whether `output` begins with an empty line, and one such as `running 2 tests`.
+fn begins_like_libtest(output: &str) -> bool {
+    let line = output.strip_prefix("\nrunning ").and_then(|rest| rest.lines().next());
+    line.and_then(|line| line.split_once(' ')).is_some_and(|(count, noun)| {
+        count.parse::<u64>().is_ok() && ["test", "tests"].contains(&noun)
+    })
+}
+
+/// Whether `output` has libtest's counts of results, with at least one pass. libtest writes these
+/// counts at once, but the output of another thread may part them from the words `test result`.
+fn counts_a_pass(output: &str) -> bool {
+    output.match_indices(" passed; 0 failed; ").any(|(end, _)| {
+        let count = output[..end].rsplit_once(". ").map(|(_, count)| count.parse::<u64>());
+        matches!(count, Some(Ok(1..)))
+    })
 }
 
 /// A test that runs in a process of its own, and passes if that exits with 0.
@@ -71,6 +99,8 @@ pub struct Case {
     pub harness: Harness,
     /// The real paths of the user's folders in which a run's writes are private.
     pub private_folders: Vec<PathBuf>,
+    /// Those of the private folders that cargo builds in.
+    pub build_folders: Vec<PathBuf>,
     /// The folder of the regression traces.
     pub regressions: PathBuf,
     /// The folder for the traces of failures.

@@ -53,8 +53,9 @@ pub fn run(Stress { command, options }: &Stress, words: &[String]) -> Result<u8,
     let checkout = folder.ancestors().find(|it| it.join(".git").exists());
     let case = Case {
         id: Id { binary: quoted(command), name: None },
-        harness: Harness::Other,
+        harness: Harness::Unknown,
         private_folders: checkout.into_iter().chain([folder]).map(Path::to_owned).collect(),
+        build_folders: Vec::new(),
         regressions: options.regressions.clone().unwrap_or(default_corpus().join(SUBFOLDER)),
         failures: FAILURES.into(),
         invocation,
@@ -67,6 +68,8 @@ pub fn run(Stress { command, options }: &Stress, words: &[String]) -> Result<u8,
         cases: vec![case],
         ..Suite::default()
     };
+    let mut options = of_shard(options)?;
+    options.obey_test_threads(&suite.cases[0].invocation)?;
     suite::watch_signals();
-    suite.run(given, &of_shard(options)?, &CommandLine::split(words, first))
+    suite.run(given, &options, &CommandLine::split(words, first))
 }

@@ -13,8 +13,10 @@ use crate::simulation::{Simulation, Trace};
 
 /// What the wall clock of a simulation shows at its start, since 1970.
 const EPOCH: Duration = Duration::from_secs(1_700_000_000);
+const UNKNOWN: &str = "the cause is not known";
 
-/// The likely cause of a difference between the simulation and the host.
+/// What is known of a difference between the simulation and the host. Only a run that passes
+/// without a difference shows that it is the likely cause. The others have merely been observed.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case", tag = "kind", content = "subject")]
 pub enum Cause {
@@ -53,24 +55,28 @@ impl Cause {
 
 impl Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("likely cause: ")?;
         match self {
-            Cause::Date => {
-                f.write_str("the simulated date is in November 2023. It passes with today's")
-            }
-            Cause::Processors(count) => write!(f, "it sees 2 processors, and passes with {count}"),
-            Cause::OtherMachine(address) => {
-                write!(f, "it sends to {address}, and no packet leaves the simulation")
-            }
-            Cause::RefusedCall(name) => write!(f, "the supervisor refuses its call of `{name}`"),
-            Cause::HiddenFile(path) => write!(f, "the simulation has no {}", path.display()),
-            Cause::BusyLoop => {
-                f.write_str("a loop without a system call is far slower than natively")
-            }
-            Cause::Unknown => f.write_str(
-                "computing takes no simulated time, threads take turns, files have no holes, and \
-                 the servers and processes of your machine can't be reached",
+            Cause::Date => f.write_str(
+                "likely cause: the simulated date is in November 2023. It passes with today's",
             ),
+            Cause::Processors(count) => {
+                write!(f, "likely cause: it sees 2 processors, and passes with {count}")
+            }
+            Cause::OtherMachine(address) => {
+                write!(f, "{UNKNOWN}. It sends to {address}, and no packet leaves the simulation")
+            }
+            Cause::RefusedCall(name) => {
+                write!(f, "{UNKNOWN}. Before it fails, the supervisor refuses its call of `{name}`")
+            }
+            Cause::HiddenFile(path) => {
+                let path = path.display();
+                write!(f, "{UNKNOWN}. Before it fails, it misses {path}, which your machine has")
+            }
+            Cause::BusyLoop => write!(
+                f,
+                "{UNKNOWN}. It has a loop without a system call, which is far slower than natively"
+            ),
+            Cause::Unknown => write!(f, "{UNKNOWN}. docs/existing-tests.md says what a test sees"),
         }
     }
 }

@@ -6,12 +6,13 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `console` | standard output and standard error |
 //! | `options`, `case` | the command line, and one test with the way to start it |
 //! | `host_files` | the lock between runs that read the user's files and those that write them |
 //! | `native`, `simulation` | a test's runs, without and with the supervisor |
 //! | `traces`, `seeds`, `difference` | files, a range of seeds, and why all of them fail |
 //! | `outcome`, `examination` | the verdict on a test, and how it is reached |
-//! | `report`, `suite` | the output, and all tests on all cores |
+//! | `junit`, `report`, `suite` | the reports, and all tests on all cores |
 //! | `cargo`, `command` | the tests of a workspace, and that of `stress` |
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
@@ -19,9 +20,11 @@
 mod cargo;
 mod case;
 mod command;
+mod console;
 mod difference;
 mod examination;
 mod host_files;
+mod junit;
 mod native;
 mod options;
 mod outcome;
@@ -49,10 +52,17 @@ pub fn stress_command() -> Command {
         .display_order(2)
 }
 
+/// Does the work of a process that `stress` has started as its helper, if this is one. A program
+/// with that subcommand must call this first.
+#[doc(hidden)]
+pub fn run_helper() -> Option<ExitCode> {
+    native::watchdog::main()
+}
+
 /// Runs the subcommand `stress`, and returns its exit status.
 #[doc(hidden)]
 pub fn run_stress(matches: &ArgMatches) -> Result<u8, String> {
-    command::run(&parsed(matches), &words()?)
+    command::run(&parsed(matches), &words()?).and_then(console::unless_lost)
 }
 
 fn parsed<O: FromArgMatches>(matches: &ArgMatches) -> O {
@@ -146,8 +156,11 @@ fn run() -> Result<u8, String> {
 /// Runs `cargo seedbed`.
 #[doc(hidden)]
 pub fn main() -> ExitCode {
-    ExitCode::from(run().unwrap_or_else(|error| {
-        report::warn(&format!("error: {error}"));
+    if let Some(status) = run_helper() {
+        return status;
+    }
+    ExitCode::from(run().and_then(console::unless_lost).unwrap_or_else(|error| {
+        console::warn(&format!("error: {error}"));
         BAD_INPUT
     }))
 }

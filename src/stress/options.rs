@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Command};
-use seedbed_programs::harness::text::quoted;
+use seedbed_programs::harness::text::shell_line;
 use seedbed_support::parse::{
     ENDLESS, parse_duration, parse_open_seeds, parse_size, parse_threads,
 };
+
+use crate::case::Invocation;
 
 /// The seeds of a test, unless an option says otherwise.
 pub const SEEDS: Range<u64> = 0..100;
@@ -30,7 +32,7 @@ pub struct Options {
     /// Runs only part I of N, counted from 0: of cargo's tests, or of one command's seeds
     #[arg(long, value_name = "I/N", value_parser = Shard::parse, help_heading = "Seeds")]
     pub shard: Option<Shard>,
-    /// The number of runs at a time. The default is the number of cores
+    /// The number of runs at a time. The default is RUST_TEST_THREADS, or the number of cores
     #[arg(long, value_name = "N", value_parser = parse_threads, help_heading = "Seeds")]
     pub test_threads: Option<usize>,
     /// Runs no test outside the simulation. Native runs are not isolated
@@ -109,6 +111,17 @@ impl Options {
         self.test_threads.unwrap_or(std::thread::available_parallelism().map_or(1, usize::from))
     }
 
+    /// Takes the number of jobs from `RUST_TEST_THREADS` of `test`, unless an option has set it.
+    pub fn obey_test_threads(&mut self, test: &Invocation) -> Result<(), String> {
+        if self.test_threads.is_none()
+            && let Some(value) = test.variable("RUST_TEST_THREADS")
+        {
+            let wrong = |reason| format!("RUST_TEST_THREADS={value}: {reason}");
+            self.test_threads = Some(parse_threads(value).map_err(wrong)?);
+        }
+        Ok(())
+    }
+
     /// Refuses, before any work, what could not be done.
     pub fn check(&self) -> Result<(), String> {
         if self.seeds().end == ENDLESS && self.budget.is_none() {
@@ -167,9 +180,24 @@ impl CommandLine {
         CommandLine { rest: rest.to_vec(), ..line }
     }
 
+    /// The values of cargo's option `name`, and cargo's other words.
+    pub fn cargo_option(&self, name: &str) -> (Vec<&str>, Vec<&str>) {
+        let mut values = Vec::new();
+        let mut others = Vec::new();
+        let mut words = self.of_cargo.iter().map(String::as_str);
+        while let Some(word) = words.next() {
+            match word.split_once('=') {
+                Some((option, value)) if option == name => values.push(value),
+                _ if word == name => values.extend(words.next()),
+                _ => others.push(word),
+            }
+        }
+        (values, others)
+    }
+
     /// The shell command for the same tests, with these `options` in the place of the user's.
     pub fn with(&self, options: &[&str]) -> String {
         let options = Vec::from_iter(options.iter().map(|word| word.to_string()));
-        quoted(&[&self.start[..], &self.of_cargo, &options, &self.rest].concat())
+        shell_line(&[&self.start[..], &self.of_cargo, &options, &self.rest].concat())
     }
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use seedbed_programs::harness::regressions::Kept;
+use seedbed_programs::harness::stacks::Stacks;
 use seedbed_programs::harness::verdict::NO_VERDICT;
 use seedbed_supervisor::local::CoreFile;
 use serde::Serialize;
@@ -20,7 +21,7 @@ use crate::simulation::Trace;
 pub enum Status {
     Passed,
     Interrupted,
-    /// The test has threads, but no run has preempted one.
+    /// A run has not got to the end of the test, or none has preempted one of its threads.
     Vacuous,
     /// The test is too long, or meets a limit of the supervisor.
     NotSimulated,
@@ -29,7 +30,9 @@ pub enum Status {
     /// The test has failed natively, but under no seed.
     FlakyNotRepeated,
     Flaky,
-    /// A kept or a given trace fails.
+    /// A kept or a given trace fails, but not as it has recorded.
+    OtherFailure,
+    /// A kept or a given trace fails as it has recorded.
     Reproduced,
     /// The test always fails natively, or has never passed at all.
     Broken,
@@ -42,8 +45,21 @@ impl Status {
             Status::Interrupted | Status::Vacuous | Status::NotSimulated | Status::Difference => {
                 NO_VERDICT
             }
-            Status::FlakyNotRepeated | Status::Flaky | Status::Reproduced | Status::Broken => 1,
+            Status::FlakyNotRepeated
+            | Status::Flaky
+            | Status::OtherFailure
+            | Status::Reproduced
+            | Status::Broken => 1,
         }
+    }
+
+    pub fn is_failure(self) -> bool {
+        self.exit_status() == 1
+    }
+
+    /// Whether the verdict is that of a kept or a given trace.
+    pub fn is_of_trace(self) -> bool {
+        matches!(self, Status::OtherFailure | Status::Reproduced)
     }
 
     /// The verdict at the start of a test's line.
@@ -56,6 +72,7 @@ impl Status {
             Status::Difference => "DIFFERENCE",
             Status::FlakyNotRepeated => "NOT REPEATED",
             Status::Flaky => "FLAKY",
+            Status::OtherFailure => "OTHER FAILURE",
             Status::Reproduced => "REPRODUCED",
             Status::Broken => "BROKEN",
         }
@@ -71,6 +88,7 @@ impl Status {
             Status::Difference => "with a difference of the simulation",
             Status::FlakyNotRepeated => "flaky and not repeated",
             Status::Flaky => "flaky",
+            Status::OtherFailure => "failed by a trace in another way",
             Status::Reproduced => "failed by a trace",
             Status::Broken => "broken",
         }
@@ -104,6 +122,8 @@ pub struct Outcome {
     pub replays: usize,
     pub failure: Option<Failure>,
     pub cause: Option<Cause>,
+    /// The threads of a run that was given up without a verdict.
+    pub waiting: Stacks,
     /// Why the test has no verdict, and what limits its verdict.
     pub notes: Vec<String>,
     pub time: Duration,
@@ -123,6 +143,7 @@ impl Outcome {
             replays,
             failure,
             cause,
+            waiting: Stacks::default(),
             notes,
             time,
             time_to_failure: None,

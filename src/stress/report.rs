@@ -1,21 +1,20 @@
-//! The results as text, as JSON and as JUnit XML. Only this module prints.
+//! The results as text, as JSON and as JUnit XML.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
 
 use clap::builder::styling::AnsiColor;
-use seedbed_libtest::junit::{self, TestCase};
 use seedbed_programs::harness::colours::without_colours;
 use seedbed_programs::harness::switches;
-use seedbed_programs::harness::text::{excerpt, quoted};
+use seedbed_programs::harness::text::{excerpt, shell_line};
 use seedbed_supervisor::local::{CoreFile, Moment};
 use seedbed_support::label::Label;
 use seedbed_support::plural::counted;
 use serde_json::{Value, json};
 
 use crate::case::Id;
+use crate::junit;
 use crate::options::{CommandLine, Options};
 use crate::outcome::{Failure, Outcome, Status};
 use crate::simulation::Trace;
@@ -23,20 +22,6 @@ use crate::simulation::Trace;
 /// The most lines of each stream that a report has, unless it is that of a replay.
 const LINES_MAX: usize = 60;
 const COLUMNS_MAX: usize = 1_000;
-
-/// Prints lines to standard output, without those of another thread between them.
-pub fn print(lines: &[String]) {
-    let _ = writeln!(anstream::stdout(), "{}", lines.join("\n"));
-}
-
-pub fn print_json(value: &Value) {
-    let _ = writeln!(std::io::stdout(), "{value}");
-}
-
-pub fn warn(text: &str) {
-    let lines = Vec::from_iter(text.lines().map(|line| excerpt(line, usize::MAX)));
-    let _ = writeln!(std::io::stderr(), "{}", lines.join("\n"));
-}
 
 /// A line in the style of cargo's, whose `label` has the colour of `status`.
 pub fn heading(label: &str, status: Status, text: &str) -> String {
@@ -50,7 +35,7 @@ pub fn heading(label: &str, status: Status, text: &str) -> String {
 }
 
 fn quoted_path(path: &Path) -> String {
-    quoted(&[path.display().to_string()])
+    shell_line(&[path.display().to_string()])
 }
 
 /// The evidence for a verdict in a few words.
@@ -176,7 +161,7 @@ impl Report<'_> {
         lines.extend(failure.core_files.iter().enumerate().map(|(index, it)| core_line(index, it)));
         if let Some(kept) = &failure.kept {
             lines.extend(kept.lines(quoted_path));
-        } else if !failure.is_regression && matches!(status, Status::Flaky | Status::Reproduced) {
+        } else if !failure.is_regression && (status == Status::Flaky || status.is_of_trace()) {
             lines.extend(line(Label::KeepIt, &["--keep"]));
         }
         lines
@@ -186,7 +171,7 @@ impl Report<'_> {
     fn details(&self, outcome: &Outcome) -> Vec<String> {
         let Outcome { status, native, failure, .. } = outcome;
         let mut lines = outcome.notes.clone();
-        if *status != Status::Reproduced
+        if !status.is_of_trace()
             && (*status > Status::NotSimulated
                 || native.has_run() && *status == Status::NotSimulated)
         {
@@ -203,6 +188,7 @@ impl Report<'_> {
             Some(failure) => self.listing(&outcome.id, &failure.trace),
             None => self.output("native output", &native.output.join("\n")),
         });
+        lines.extend(outcome.waiting.threads_of(0, self.is_full()));
         let commands = failure.iter().flat_map(|failure| self.commands(failure, *status));
         lines.iter().map(|line| excerpt(line, COLUMNS_MAX)).chain(commands).collect()
     }
@@ -244,15 +230,10 @@ impl Report<'_> {
         })
     }
 
-    /// The JUnit document, in which each test that has not passed is a failure.
     pub fn junit(&self, outcomes: &[Outcome]) -> String {
-        let case = |outcome: &Outcome| {
-            let failure = (outcome.status != Status::Passed).then(|| {
-                let details = self.details(outcome).join("\n");
-                format!("{} ({})\n{details}", outcome.status.label(), extent(outcome))
-            });
-            TestCase { name: outcome.id.to_string(), failure, seconds: outcome.time.as_secs_f64() }
-        };
-        junit::standalone(&Vec::from_iter(outcomes.iter().map(case)))
+        junit::document(outcomes, &|outcome| {
+            let details = self.details(outcome).join("\n");
+            format!("{} ({})\n{details}", outcome.status.label(), extent(outcome))
+        })
     }
 }

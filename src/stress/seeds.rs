@@ -41,6 +41,10 @@ pub struct Tally {
     pub found: Option<Instant>,
     /// Why the last seed has no verdict, if it has none.
     pub gap: Option<String>,
+    /// The plan of that seed, if its run was given up.
+    pub given_up: Option<Plan>,
+    /// Whether a run has exited with 0 without running the test to its end.
+    pub lacks_evidence: bool,
     /// The number of preemptions that have happened.
     pub preemptions: usize,
     /// The files that runs have written outside their private folders.
@@ -115,6 +119,7 @@ impl Tally {
         self.outside_writes.append(&mut trace.outside_writes);
         self.writes.append(&mut trace.run.writes);
         self.preemptions += trace.run.preemptions.len();
+        self.lacks_evidence |= trace.run.lacks_evidence;
         match &trace.verdict {
             Verdict::Holds => self.passes += 1,
             Verdict::Violated(_) => {
@@ -124,6 +129,7 @@ impl Tally {
             }
             Verdict::Incomplete { reason } | Verdict::Vacuous { reason, .. } => {
                 self.gap = Some(format!("{}: {reason}", trace.from));
+                self.given_up = trace.run.is_given_up.then_some(trace.plan);
             }
         }
     }

@@ -16,6 +16,7 @@ use seedbed_support::progress::Progress;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::case::Case;
+use crate::console;
 use crate::examination::examine;
 use crate::options::{CommandLine, Options, Shard};
 use crate::outcome::{Outcome, Status};
@@ -62,7 +63,7 @@ fn open_debugger(CoreFile { path, executable, .. }: &CoreFile) {
         .args([executable, path])
         .status()
     {
-        report::warn(&format!("gdb can't be started: {error}"));
+        console::warn(&format!("gdb can't be started: {error}"));
     }
 }
 
@@ -139,7 +140,7 @@ impl Suite {
                 tests.fetch_add(1, Relaxed);
                 if !options.json {
                     progress.clear();
-                    report::print(&report.lines(outcome));
+                    console::print(&report.lines(outcome));
                 }
             }
         };
@@ -159,10 +160,11 @@ impl Suite {
         if !options.json {
             let ignored = (self.ignored > 0).then(|| format!(" ({} ignored)", self.ignored));
             let tests = counted(self.cases.len(), "test") + &ignored.unwrap_or_default();
-            report::print(&[report::heading("Starting", Status::Passed, &tests)]);
+            console::print(&[report::heading("Starting", Status::Passed, &tests)]);
         }
         let outcomes = self.examine_all(&traces, &report);
-        let omitted = outcomes.iter().filter(|it| it.native.omission.is_some()).count();
+        let is_omitted = |it: &&Outcome| it.native.omission.is_some() && !it.status.is_failure();
+        let omitted = outcomes.iter().filter(is_omitted).count();
         self.notes.extend((omitted > 0).then(|| {
             format!("only simulated: {}, which may still fail natively", counted(omitted, "test"))
         }));
@@ -172,11 +174,11 @@ impl Suite {
             format!("`--seeds {seed}` is one seed: for {seed} seeds, write `--seeds 0..{seed}`")
         }));
         if options.json {
-            report::print_json(&report.json(&outcomes, self.ignored, &self.notes));
+            console::print_json(&report.json(&outcomes, self.ignored, &self.notes));
         } else {
             let notes =
                 self.notes.iter().map(|it| report::heading("Note", Status::NotSimulated, it));
-            report::print(&Vec::from_iter(
+            console::print(&Vec::from_iter(
                 notes.chain(report::summary(&outcomes, begin.elapsed())),
             ));
             let failures = outcomes.iter().filter_map(|outcome| outcome.failure.as_ref());

@@ -13,15 +13,19 @@ use seedbed_programs::harness::share::Share;
 use seedbed_programs::harness::store::{Format, write};
 use seedbed_support::corpus::is_trace;
 use seedbed_support::digest::digest_of;
+use seedbed_support::plural::counted;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::case::{Case, Id};
+use crate::native;
 use crate::simulation::Trace;
 
 const FORMAT: Format = Format { key: "test_trace_version", version: 2 };
 /// The most characters of a test's name in the name of a file.
 const NAME_MAX: usize = 100;
+/// The most files that a note names.
+const NAMED_FILES_MAX: usize = 5;
 
 /// A trace from a file.
 #[derive(Deserialize)]
@@ -59,7 +63,17 @@ pub fn regressions(folders: &BTreeSet<PathBuf>) -> Result<Vec<Saved>, String> {
 /// `path` from the working directory, if it is below that.
 pub fn for_user(path: &Path) -> PathBuf {
     let here = std::env::current_dir().unwrap_or_default();
+    if path == here {
+        return ".".into();
+    }
     path.strip_prefix(here).unwrap_or(path).to_owned()
+}
+
+/// The number of `files`, and the first of their paths.
+pub fn named(files: &BTreeSet<PathBuf>) -> String {
+    let paths = files.iter().take(NAMED_FILES_MAX).map(|it| for_user(it).display().to_string());
+    let count = counted(files.len(), "file");
+    format!("{count} of your machine ({})", Vec::from_iter(paths).join(", "))
 }
 
 /// The name of the file of a trace: its test, and a digest of its plan.
@@ -78,5 +92,7 @@ pub fn save(case: &Case, trace: &Trace, share: Option<Share>) -> Result<PathBuf,
     let file =
         json!({ FORMAT.key: FORMAT.version, "test": case.id, "share": share, "trace": trace });
     let text = without_local_paths(&format!("{file:#}\n"), &case.invocation.folder);
+    // The new file must not seem to be the work of a native run.
+    let _turn = native::turn();
     write(&path, &text).map(|()| path)
 }

@@ -10,6 +10,9 @@ use tempfile::TempDir;
 /// its folder is being removed.
 const REMOVAL_ATTEMPTS: usize = 10;
 
+/// How the name of each temporary folder begins.
+const PREFIX: &str = "seedbed-";
+
 /// The paths of the temporary folders that may still exist.
 static FOLDERS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
@@ -38,11 +41,17 @@ impl Drop for Folder {
 /// Creates a temporary folder.
 pub fn folder() -> io::Result<Folder> {
     let mut folders = existing();
-    let created = TempDir::with_prefix("seedbed-")?;
+    let created = TempDir::with_prefix(PREFIX)?;
     let path = if cfg!(unix) { created.path().canonicalize()? } else { created.path().to_owned() };
     let _ = created.keep();
     folders.push(path.clone());
     Ok(Folder(path))
+}
+
+/// Whether `path` is that of a temporary folder of this process.
+pub fn is_own(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(PREFIX.as_bytes()))
+        && existing().iter().any(|folder| folder == path)
 }
 
 /// Gives the owner all rights on `folder` and on the folders below it.

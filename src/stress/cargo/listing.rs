@@ -1,121 +1,171 @@
-//! The tests of one test binary, and those that libtest's options select.
+//! The tests of one test binary.
+//!
+//! A binary that is asked for its tests runs the user's code: its constructors, or all its tests if
+//! its harness ignores arguments. So it is asked under the supervisor.
 
-use clap::Parser;
-use seedbed_support::parse::parse_threads;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use seedbed_programs::harness::verdict::Stop;
 
 use crate::case::{Case, Harness};
-use crate::native::process::{self, Ending, Streams};
-use crate::options::Limits;
+use crate::native::ending::{Ending, Patience};
+use crate::native::process;
+use crate::native::snapshot::Snapshot;
+use crate::options::Options;
 use crate::simulation::machine::Machine;
-use crate::simulation::run::Plan;
+use crate::simulation::run::{ENDS, Plan};
+use crate::traces::named;
 
-/// The options of libtest, which follow `--`. Those about its output have no effect.
-#[derive(Parser)]
-#[command(name = "cargo seedbed test --", no_binary_name = true, args_override_self = true)]
-pub struct Selection {
-    /// Runs only the tests whose names contain one of these texts
-    pub filters: Vec<String>,
-    /// Leaves out the tests whose names contain this text
-    #[arg(long)]
-    skip: Vec<String>,
-    /// Makes filters match whole names
-    #[arg(long)]
-    exact: bool,
-    /// Runs only the ignored tests
-    #[arg(long, conflicts_with = "include_ignored")]
-    ignored: bool,
-    /// Runs the ignored tests too
-    #[arg(long)]
-    include_ignored: bool,
-    /// Lists the tests, and runs none
-    #[arg(long)]
-    pub list: bool,
-    /// The number of runs at a time
-    #[arg(long, value_parser = parse_threads)]
-    pub test_threads: Option<usize>,
-    #[arg(long = "quiet", short = 'q', hide = true)]
-    #[arg(aliases = ["nocapture", "no-capture", "show-output"])]
-    _output: bool,
-    #[arg(long = "color", alias = "format", hide = true)]
-    _style: Option<String>,
+/// The arguments with which libtest prints one line for each test, and nothing else.
+const TERSE_LIST: [&str; 3] = ["--list", "--format", "terse"];
+/// The fewest system calls that libtest may make for a list, whatever a test may make.
+const CALLS_MIN: u64 = 1_000_000;
+
+pub struct Test {
+    pub name: String,
+    pub is_ignored: bool,
 }
 
-/// The selected tests of one binary.
-#[derive(Default)]
-pub struct Listing {
-    pub cases: Vec<Case>,
-    /// The number of tests that match, but are left out for their `#[ignore]`.
-    pub ignored: usize,
+/// The name of the test on a `line` of a list.
+fn name_on(line: &str) -> Option<&str> {
+    line.strip_suffix(": test").or(line.strip_suffix(": benchmark"))
 }
 
-/// The names that `binary` lists with this further `option`; `None` if it prints anything else.
-fn names(
-    binary: &Case,
-    option: Option<&str>,
-    limits: Limits,
-) -> Result<Option<Vec<String>>, String> {
-    let arguments = ["--list", "--format", "terse"].into_iter().chain(option);
-    let case = binary.with_arguments(arguments.map(str::to_owned).collect());
-    let name = |line: &str| {
-        line.strip_suffix(": test").or(line.strip_suffix(": benchmark")).map(str::to_owned)
-    };
-    let failure = |reason: &str| format!("{} can't list its tests: {reason}", binary.id);
-    if binary.harness == Harness::Other {
-        // The program may ignore its arguments, and run its tests. So it needs the supervisor.
-        let record =
-            Machine::new(&case, limits).run(&Plan::default()).map_err(|it| failure(&it))?;
-        let output = Some(record.run.stdout).filter(|it| record.stop.is_none() && !it.is_cut);
-        return Ok(output.and_then(|output| output.text.lines().map(name).collect()));
+/// The list in `output`, around which the binary has printed the two parts of `noise`.
+fn without_noise<'a>(output: &'a str, noise: &str) -> Option<&'a str> {
+    let splits = (0..=noise.len()).rev().filter_map(|index| noise.split_at_checked(index));
+    let mut lists =
+        splits.filter_map(|(before, after)| output.strip_prefix(before)?.strip_suffix(after));
+    lists.find(|list| {
+        list.is_empty() || list.ends_with('\n') && list.lines().all(|it| name_on(it).is_some())
+    })
+}
+
+/// The tests with the names in either list.
+fn tests_of(listed: &[String], ignored: &[String]) -> Vec<Test> {
+    let ignored = BTreeSet::from_iter(ignored);
+    let all = BTreeSet::from_iter(listed.iter().chain(ignored.iter().copied()));
+    all.into_iter()
+        .map(|name| Test { name: name.clone(), is_ignored: ignored.contains(name) })
+        .collect()
+}
+
+/// Asks one binary for its tests.
+pub struct Lister<'a> {
+    binary: &'a Case,
+    options: &'a Options,
+    /// The real files that the binary has changed meanwhile.
+    written: BTreeSet<PathBuf>,
+}
+
+impl<'a> Lister<'a> {
+    pub fn new(binary: &'a Case, options: &'a Options) -> Lister<'a> {
+        Lister { binary, options, written: BTreeSet::new() }
     }
-    let result = process::run(&case.invocation, Streams::Stdout, limits.cpu_limit);
-    match result.map_err(|error| failure(&error.to_string()))? {
-        (Ending::Exit(status), output) if status.success() => {
-            Ok(Some(output.lines().filter_map(name).collect()))
+
+    /// All tests of the binary; `None` if it does not list them.
+    pub fn tests(&mut self) -> Result<Option<Vec<Test>>, String> {
+        let tests = match self.binary.harness {
+            Harness::Libtest => self.tests_of_libtest(),
+            Harness::Custom | Harness::Unknown => self.tests_of_custom_harness(),
+        };
+        tests.map_err(|reason| format!("{} can't list its tests: {reason}", self.binary.id))
+    }
+
+    pub fn note_on_writes(&self) -> Option<String> {
+        let id = &self.binary.id;
+        (!self.written.is_empty())
+            .then(|| format!("{id} has written {} to list its tests", named(&self.written)))
+    }
+
+    fn with_arguments(&self, arguments: &[&str]) -> Case {
+        self.binary.with_arguments(arguments.iter().map(|word| word.to_string()).collect())
+    }
+
+    fn tests_of_libtest(&mut self) -> Result<Option<Vec<Test>>, String> {
+        // No test has an empty name, so this shows what constructors and destructors print.
+        let noise = self.output_of_libtest(&[&TERSE_LIST[..], &["--exact", ""]].concat())?;
+        let mut names = |options: &[&str]| -> Result<Vec<String>, String> {
+            let output = self.output_of_libtest(&[&TERSE_LIST, options].concat())?;
+            // The record of a run ends a last line that the program has left unfinished.
+            let list = without_noise(&output, &noise)
+                .or_else(|| without_noise(&output, noise.strip_suffix('\n')?))
+                .unwrap_or(&output);
+            Ok(list.lines().filter_map(name_on).map(str::to_owned).collect())
+        };
+        let listed = names(&[])?;
+        if listed.is_empty() {
+            // The process may have exited before libtest, or may have another test runner.
+            let is_empty = self.output_of_libtest(&["--list"])?.contains("0 tests, 0 benchmarks");
+            return Ok(is_empty.then(Vec::new));
         }
-        (Ending::Exit(status), output) => Err(failure(&format!("{status}\n{output}"))),
-        (Ending::Timeout, _) => Err(failure("it has not ended in time (`--cpu-limit`)")),
-        (Ending::Cut, _) => Err(failure("it is interrupted, or prints too much")),
-    }
-}
-
-impl Selection {
-    pub fn is_partial(&self) -> bool {
-        !self.filters.is_empty() || !self.skip.is_empty() || self.ignored
+        Ok(Some(tests_of(&listed, &names(&["--ignored"])?)))
     }
 
-    fn matches(&self, name: &str) -> bool {
-        let is_match = |text: &String| if self.exact { name == text } else { name.contains(text) };
-        (self.filters.is_empty() || self.filters.iter().any(is_match))
-            && !self.skip.iter().any(is_match)
-    }
-
-    /// The selected tests of `binary`. If its harness lists none, all of it is one test, which has
-    /// the name of its `target`.
-    pub fn of(&self, binary: &Case, target: &str, limits: Limits) -> Result<Listing, String> {
-        let (all, mut listing) =
-            (names(binary, None, limits)?.unwrap_or_default(), Listing::default());
-        if all.is_empty() {
-            let is_test = binary.harness == Harness::Other && self.matches(target) && !self.ignored;
-            listing.cases.extend(is_test.then(|| binary.with_arguments(Vec::new())));
-            return Ok(listing);
-        }
-        let ignored = names(binary, Some("--ignored"), limits)?.unwrap_or_default();
-        for name in all.into_iter().filter(|name| self.matches(name)) {
-            let is_ignored = ignored.contains(&name);
-            if self.include_ignored || is_ignored == self.ignored {
-                let own = match binary.harness {
-                    Harness::Libtest => Some("--test-threads=1"),
-                    Harness::Other => None,
-                };
-                let words = ["--exact", &name, "--nocapture"].into_iter().chain(own);
-                let words = words.chain(is_ignored.then_some("--ignored"));
-                let mut case = binary.with_arguments(words.map(str::to_owned).collect());
-                case.id.name = Some(name);
-                listing.cases.push(case);
-            } else {
-                listing.ignored += usize::from(is_ignored);
+    /// The standard output of libtest. A binary that fails in the simulation is asked natively, if
+    /// the user allows that, so that each of its tests gets a verdict.
+    fn output_of_libtest(&mut self, arguments: &[&str]) -> Result<String, String> {
+        let case = self.with_arguments(arguments);
+        let mut limits = self.options.limits;
+        limits.max_calls = limits.max_calls.max(CALLS_MIN);
+        let mut record = Machine::new(&case, limits).run(&Plan::default())?;
+        self.written.append(&mut record.outside.written);
+        let reason = match record.stop {
+            None if !record.run.stdout.is_cut => return Ok(record.run.stdout.text),
+            None => "its list is too long for simulation".to_owned(),
+            Some(Stop::Violated(violation) | Stop::Silent(violation)) => {
+                if violation.property == ENDS {
+                    return Err(violation.reasons.join(", "));
+                }
+                violation.reasons.join(", ")
             }
+            Some(Stop::Incomplete(reason) | Stop::TooLarge(reason) | Stop::Unusable(reason)) => {
+                reason
+            }
+        };
+        if self.options.no_native || record.run.is_given_up {
+            return Err(format!("{reason}\n{}", record.run.stderr.text));
         }
-        Ok(listing)
+        self.native_output(&case)
+    }
+
+    fn native_output(&mut self, case: &Case) -> Result<String, String> {
+        let before = Snapshot::of(case);
+        let result = process::run(case, false, Patience::LONGEST, &|| true);
+        self.written.extend(Snapshot::of(case).changes_since(&before));
+        let reason = match result.map_err(|error| error.to_string())? {
+            (Ending::Exit(status), output) if status.success() => return Ok(output),
+            (Ending::Exit(status), output) => format!("{status}\n{output}"),
+            (Ending::Hang, _) => "it hangs".to_owned(),
+            (Ending::Interrupt, _) => "it is interrupted".to_owned(),
+        };
+        let lines = [reason].into_iter().chain(self.note_on_writes());
+        Err(Vec::from_iter(lines).join("\n"))
+    }
+
+    /// The names that a custom harness lists with these further `options`; `None` if it fails, or
+    /// prints anything else.
+    fn custom_names(&mut self, options: &[&str]) -> Result<Option<Vec<String>>, String> {
+        let case = self.with_arguments(&[&TERSE_LIST, options].concat());
+        let mut record = Machine::new(&case, self.options.limits).run(&Plan::default())?;
+        self.written.append(&mut record.outside.written);
+        if record.stop.is_some() || record.run.stdout.is_cut {
+            return Ok(None);
+        }
+        Ok(record.run.stdout.text.lines().map(|line| name_on(line).map(str::to_owned)).collect())
+    }
+
+    fn tests_of_custom_harness(&mut self) -> Result<Option<Vec<Test>>, String> {
+        let Some(listed) = self.custom_names(&[])? else { return Ok(None) };
+        // A harness may list its ignored tests only with this option.
+        let ignored = self.custom_names(&["--ignored"])?.unwrap_or_default();
+        // Either all tests are ignored, or the harness overlooks the options that it doesn't know.
+        if listed == ignored
+            && (listed.is_empty() || self.custom_names(&["--no-such-option"])?.is_some())
+        {
+            return Ok(None);
+        }
+        Ok(Some(tests_of(&listed, &ignored)))
     }
 }

@@ -2,22 +2,21 @@
 
 mod build;
 mod listing;
+mod selection;
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use clap::Parser;
 use seedbed_programs::harness::text::excerpt;
 use seedbed_support::corpus::default_corpus;
-use seedbed_support::output::FAILURES;
 
 use crate::case::{Case, Id, Invocation};
+use crate::console;
 use crate::options::{CommandLine, Options};
-use crate::report;
 use crate::suite::{self, Suite};
-use build::Artifact;
+use build::{Artifact, Folders};
 pub use build::{RUNNER, print_invocation};
-use listing::Selection;
+use selection::Selection;
 
 /// The subfolder of the regression traces that has those of cargo's tests.
 const SUBFOLDER: &str = "tests";
@@ -26,23 +25,26 @@ const SUBFOLDER: &str = "tests";
 fn binary_of(
     invocation: Invocation,
     artifact: &Artifact,
+    folders: &Folders,
     options: &Options,
 ) -> Result<Case, String> {
     let (binary, harness) = artifact.identify()?;
     let package = invocation.folder.clone();
     let workspace = build::workspace_of(&artifact.manifest_path)?.unwrap_or(package.clone());
-    let is_target = |folder: &&Path| folder.join(".rustc_info.json").exists();
-    let target = invocation.program.ancestors().find(is_target);
-    let private = [package.as_path(), &workspace].into_iter().chain(target);
+    let built = [&folders.target_directory].into_iter().chain(&folders.build_directory);
+    let built = BTreeSet::from_iter(built.flat_map(|folder| folder.canonicalize()));
+    let sources =
+        Vec::from_iter([&package, &workspace].into_iter().flat_map(|it| it.canonicalize()));
     Ok(Case {
         id: Id { binary, name: None },
         harness,
-        private_folders: private.flat_map(Path::canonicalize).collect(),
+        private_folders: sources.iter().chain(&built).cloned().collect(),
+        build_folders: built.into_iter().filter(|folder| !sources.contains(folder)).collect(),
         regressions: options
             .regressions
             .clone()
             .unwrap_or(package.join(default_corpus()).join(SUBFOLDER)),
-        failures: target.map_or(workspace.join(FAILURES), |target| target.join("seedbed")),
+        failures: folders.target_directory.join("seedbed"),
         invocation,
     })
 }
@@ -50,6 +52,7 @@ fn binary_of(
 fn suite_of(
     invocations: Vec<Invocation>,
     artifacts: &[Artifact],
+    folders: &Folders,
     selection: &Selection,
     options: &Options,
 ) -> Result<Suite, String> {
@@ -59,17 +62,9 @@ fn suite_of(
             artifacts.iter().find(|it| it.executable.as_ref() == Some(&invocation.program));
         let artifact =
             artifact.ok_or(format!("cargo has not built {}", invocation.program.display()))?;
-        let binary = binary_of(invocation, artifact, options)?;
-        let listing = selection.of(&binary, &artifact.target.name, options.limits)?;
-        if listing.cases.iter().any(|case| case.id.name.is_none()) {
-            let binary = &binary.id;
-            suite.notes.push(format!(
-                "{binary} has a custom harness that lists no tests, so it is one test"
-            ));
-        }
+        let binary = binary_of(invocation, artifact, folders, options)?;
+        selection.add(&binary, &artifact.target.name, options, &mut suite)?;
         suite.regressions.insert(binary.regressions);
-        suite.cases.extend(listing.cases);
-        suite.ignored += listing.ignored;
     }
     suite.cases.sort_by(|one, other| one.id.cmp(&other.id));
     Ok(suite)
@@ -101,8 +96,12 @@ pub fn run(mut options: Options, line: &CommandLine) -> Result<u8, String> {
     let invocations = build::invocations(line)?;
     let selection = Selection::parse_from(invocations.iter().take(1).flat_map(|it| &it.arguments));
     options.test_threads = options.test_threads.or(selection.test_threads);
+    if let Some(invocation) = invocations.first() {
+        options.obey_test_threads(invocation)?;
+    }
+    let folders = build::folders(line)?;
     suite::watch_signals();
-    let mut suite = suite_of(invocations, &artifacts, &selection, &options)?;
+    let mut suite = suite_of(invocations, &artifacts, &folders, &selection, &options)?;
     suite.is_filtered = selection.is_partial() || build::selects_targets(line);
     suite.notes.extend(note_on_documentation(&artifacts).filter(|_| !build::selects_targets(line)));
     match &selection.filters[..] {
@@ -115,7 +114,7 @@ pub fn run(mut options: Options, line: &CommandLine) -> Result<u8, String> {
     }
     if selection.list {
         let names = suite.cases.iter().map(|case| excerpt(&case.id.to_string(), usize::MAX));
-        report::print(&Vec::from_iter(names));
+        console::print(&Vec::from_iter(names));
         return Ok(0);
     }
     suite.run(given, &options, line)

@@ -1,49 +1,41 @@
 //! From a test to its verdict: its kept traces, then its seeds, and then its native runs.
 
 mod replays;
+mod symptom;
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use seedbed_programs::harness::shrink::{Budget, shrink};
 use seedbed_support::interrupt::interrupted;
-use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
 use crate::case::Case;
 use crate::difference::Cause;
 use crate::host_files;
+use crate::native::ending::Patience;
 use crate::native::{Conditions, Omission};
 use crate::options::{BUDGET, Options};
 use crate::outcome::{Failure, Outcome, Status};
 use crate::seeds::{Pace, Tally};
 use crate::simulation::run::ENDS;
 use crate::simulation::{Simulation, Trace};
-use crate::traces::{self, Saved};
+use crate::traces::{self, Saved, named};
 
 /// The system calls that all runs of shrinking may make together.
 const SHRINKING_CALLS: u64 = 500_000;
 /// A native loop gets one part in `NATIVE_PART` of the time that the seeds have taken.
 const NATIVE_PART: u32 = 10;
-/// The longest time limit of a native run.
-const NATIVE_TIME_MAX: Duration = Duration::from_secs(30);
+/// The time for which a native run may be blocked, if the test hangs under a seed too.
+const BLOCKED_AFTER_HANG: Duration = Duration::from_secs(2);
+/// The time for which it may be blocked if the test passes a seed, and so needs no outside event.
+const BLOCKED_AFTER_PASS: Duration = Duration::from_secs(10);
+/// The time for which it may poll or spin, if the test hangs under a seed.
+const POLLING_AFTER_HANG: Duration = Duration::from_secs(30);
+/// The simulated time of a passing run beyond which a failure is reported without native runs.
+const CHECKED_SLEEP_MAX: Duration = Duration::from_secs(30);
 /// The fewest seeds that must all fail before the simulation is blamed, if time allows.
 const DIFFERENCE_SEEDS: u64 = 20;
-/// The most files that a note on a test names.
-const NAMED_FILES_MAX: usize = 5;
 const UNREPEATABLE: &str = "its failure does not repeat: a file of your machine may have changed";
-
-/// The number of `files`, and the first of their paths.
-fn named(files: &BTreeSet<PathBuf>) -> String {
-    let paths =
-        files.iter().take(NAMED_FILES_MAX).map(|it| traces::for_user(it).display().to_string());
-    format!(
-        "{} of your machine ({})",
-        counted(files.len(), "file"),
-        Vec::from_iter(paths).join(", ")
-    )
-}
 
 struct Examination<'a> {
     simulation: &'a Simulation,
@@ -85,7 +77,8 @@ impl Examination<'_> {
             }
         }
         if self.options.replay.is_some() {
-            self.outcome.status = Status::Passed;
+            let is_vacuous = self.outcome.tally.lacks_evidence;
+            self.outcome.status = if is_vacuous { Status::Vacuous } else { Status::Passed };
             return Ok(());
         }
         self.run_seeds()?;
@@ -108,7 +101,9 @@ impl Examination<'_> {
             seeds.start = seeds.start.max(1);
         }
         // The seeds of a broken test can be left out, unless its native runs would spoil them.
-        if simulation.baseline.property().is_some() && simulation.baseline.run.changes.is_empty() {
+        let run = &simulation.baseline.run;
+        let leaves_files = !run.changes.is_empty() || run.leaves_temporary_files;
+        if simulation.baseline.property().is_some() && !leaves_files {
             self.check_natively(&simulation.baseline)?;
             self.pace.deadline = budget.map(|budget| host_files::now() + budget);
         }
@@ -131,20 +126,30 @@ impl Examination<'_> {
         Ok(())
     }
 
-    /// The conditions of a native run, whose time limit has a `margin` for a loaded machine.
-    fn conditions(&self, margin: Duration) -> Conditions {
+    /// The conditions of a native run of a test that `hangs` under a seed, or does not.
+    fn conditions(&self, hangs: bool) -> Conditions {
         let Simulation { baseline, baseline_time, .. } = self.simulation;
-        let time = margin + 2 * Duration::from_micros(baseline.run.end) + 10 * *baseline_time;
-        // A run that fails early does not tell how long the test takes.
-        let is_known = self.simulation.typical().is_some() || baseline.property() == Some(ENDS);
-        let is_timeout_failure = is_known && time <= NATIVE_TIME_MAX;
+        // A thread may wait for an alarm, or for a socket's timeout. A run that was given up does
+        // not tell how long that takes.
+        let waits = if baseline.run.is_given_up { 0 } else { baseline.run.end };
+        let usual = 2 * Duration::from_micros(waits) + 10 * *baseline_time;
+        let patience = if hangs {
+            Patience {
+                blocked: BLOCKED_AFTER_HANG + usual,
+                polling: Some(POLLING_AFTER_HANG + usual),
+            }
+        } else if self.simulation.passing().is_some() {
+            Patience { blocked: BLOCKED_AFTER_PASS + usual, polling: None }
+        } else {
+            Patience::LONGEST
+        };
         Conditions {
-            time_limit: if is_timeout_failure { time } else { NATIVE_TIME_MAX },
-            is_timeout_failure,
-            // A run that fails early does not tell what the test writes, either.
+            patience,
+            // A run that fails early does not tell what the test writes.
             writes_files: self.simulation.passing().is_none()
                 || !self.outcome.tally.writes.is_empty()
-                || !baseline.run.writes.is_empty(),
+                || !baseline.run.writes.is_empty()
+                || baseline.run.uses_temporary_files,
         }
     }
 
@@ -153,35 +158,43 @@ impl Examination<'_> {
         if self.options.no_native {
             return Ok(());
         }
-        let margin = Duration::from_secs(if failure.property() == Some(ENDS) { 2 } else { 10 });
-        let conditions = self.conditions(margin);
+        // Seed 0 has shown that the test can pass, so its sleeps are not worth waiting for.
+        let sleeps = self.simulation.passing().map(|run| Duration::from_micros(run.end));
+        if sleeps > Some(CHECKED_SLEEP_MAX) {
+            self.outcome.native.omission = Some(Omission::Sleeps);
+            return Ok(());
+        }
+        let conditions = self.conditions(failure.property() == Some(ENDS));
         self.outcome.native.check(&self.simulation.case, conditions)
     }
 
     fn judge_without_failure(&mut self) -> Result<(), String> {
         let (case, budget) = (&self.simulation.case, self.begin.elapsed() / NATIVE_PART);
-        let mut conditions = self.conditions(Duration::from_secs(10));
-        let Outcome { native, tally, status, .. } = self.outcome;
-        if self.simulation.passing().is_none() {
-            conditions.time_limit = budget.min(NATIVE_TIME_MAX);
+        let conditions = self.conditions(false);
+        let Outcome { native, tally, status, waiting, .. } = self.outcome;
+        if let Some(plan) = &tally.given_up {
+            let mut machine = self.simulation.machine();
+            machine.takes_stacks = true;
+            *waiting = machine.run(plan)?.run.stacks;
         }
         let run = &self.simulation.baseline.run;
         let sleep_max = budget.max(self.options.budget().unwrap_or(BUDGET) / NATIVE_PART);
         match Duration::from_micros(run.end) {
             _ if self.options.no_native => {}
+            _ if self.simulation.passing().is_none() => native.omission = Some(Omission::MayNotEnd),
             _ if !run.changes.is_empty() => native.omission = Some(Omission::ChangesFiles),
             sleep if sleep >= sleep_max => native.omission = Some(Omission::Sleeps),
+            // A second run would find the files of the first, and a loop would pile them up.
+            _ if run.leaves_temporary_files => native.search(case, conditions, Duration::ZERO)?,
             _ => native.search(case, conditions, budget)?,
-        }
-        if native.is_cut && native.passes + native.failures == 0 && tally.gap.is_none() {
-            native.omission = Some(Omission::Unfinished);
         }
         if native.failures > 0 {
             native.check(case, conditions)?;
             *status = if native.always_fails() { Status::Broken } else { Status::FlakyNotRepeated };
         } else if tally.gap.is_none() && !interrupted() {
-            *status =
-                if tally.is_vacuous(self.simulation) { Status::Vacuous } else { Status::Passed };
+            let is_vacuous =
+                tally.lacks_evidence || native.lacks_evidence || tally.is_vacuous(self.simulation);
+            *status = if is_vacuous { Status::Vacuous } else { Status::Passed };
         }
         tally.gap.take().map_or(Ok(()), Err)
     }
@@ -228,7 +241,6 @@ impl Examination<'_> {
             _ if !repeats => Status::FlakyNotRepeated,
             _ if has_passing_seed => Status::Flaky,
             _ if interrupted() => Status::Interrupted,
-            (0, 0) if native.has_run() => Status::NotSimulated,
             (0, _) => Status::Broken,
             (_, 0) => Status::Difference,
             _ => Status::Flaky,
@@ -258,19 +270,28 @@ impl Examination<'_> {
                 named(&tally.outside_writes)
             ));
         }
+        // The folders of the build are not compared, so only the simulation tells of them.
+        let are_unknown = native.failures > 0 || native.is_cut || simulation.passing().is_none();
         tally.writes.extend(baseline.run.writes.iter().cloned());
-        // A baseline that has failed does not tell which files a whole run leaves.
-        let are_unknown = native.may_leave_files() || simulation.passing().is_none();
-        let changes = if are_unknown { &tally.writes } else { &baseline.run.changes };
-        if native.has_run() && !changes.is_empty() {
-            notes.push(format!("its native runs may have changed {}", named(changes)));
-        } else if native.is_cut && simulation.passing().is_none() {
-            notes.push("a native run was ended early, and may have left files changed".to_owned());
+        let likely = if are_unknown { &tally.writes } else { &baseline.run.changes };
+        let folders = &simulation.case.build_folders;
+        let built = likely.iter().filter(|path| folders.iter().any(|it| path.starts_with(it)));
+        if native.has_run() {
+            native.changes.extend(built.cloned());
+        }
+        if !native.changes.is_empty() {
+            notes.push(format!("its native runs may have changed {}", named(&native.changes)));
         }
         if baseline.run.usage.has_read_input {
             notes.push("it reads its standard input, which is empty".to_owned());
         }
-        if *status == Status::Vacuous {
+        if tally.lacks_evidence || native.lacks_evidence {
+            let run = if tally.lacks_evidence { "run" } else { "native run" };
+            notes.push(format!(
+                "a {run} exits with 0, but libtest reports no passed test: the process has exited \
+                 early, or has run no test"
+            ));
+        } else if *status == Status::Vacuous {
             notes.push("no thread has been preempted: it needs more seeds".to_owned());
         } else if *status == Status::Passed && simulation.has_partial_coverage() {
             notes.push("it is so long that only its beginning has preemptions".to_owned());

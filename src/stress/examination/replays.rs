@@ -9,6 +9,7 @@ use seedbed_programs::harness::test::Test;
 use seedbed_programs::harness::verdict::Verdict;
 use seedbed_support::output::unwritable;
 
+use super::symptom::Symptom;
 use super::{Examination, UNREPEATABLE};
 use crate::outcome::{Failure, Status};
 use crate::simulation::{Simulation, Trace};
@@ -32,6 +33,7 @@ impl Examination<'_> {
         let may_be_rare = self.options.replay.is_some() && !self.simulation.needs_one_seed();
         let share = saved.share.or(may_be_rare.then(Share::default));
         let found = self.replayer().search(&saved.trace, share)?;
+        self.outcome.tally.lacks_evidence |= found.trace.run.lacks_evidence;
         let (path, schedules) = (saved.path.display(), found.schedules);
         let note = match &found.trace.verdict {
             Verdict::Violated(_) => return Ok(Some(found.trace)),
@@ -66,7 +68,14 @@ impl Examination<'_> {
             }
             return Ok(false);
         };
-        self.outcome.status = Status::Reproduced;
+        let recorded = Symptom::of(&saved.trace);
+        if recorded.resembles(&Symptom::of(&trace)) {
+            self.outcome.status = Status::Reproduced;
+        } else {
+            self.outcome.status = Status::OtherFailure;
+            let path = saved.path.display();
+            self.outcome.notes.push(format!("{path} has recorded another failure: {recorded}"));
+        }
         let is_given = self.options.replay.is_some();
         if is_given && saved.trace.processor.if_foreign().is_none() {
             let difference = self.simulation.difference(&saved.trace.run, &trace.run);

@@ -1,10 +1,22 @@
 //! Runs of a test without the supervisor, which give each verdict a second opinion.
 
+pub mod ending;
+#[cfg(target_os = "linux")]
 pub mod process;
+#[cfg(target_os = "linux")]
+pub mod snapshot;
+#[cfg(target_os = "linux")]
+mod tree;
+#[cfg(not(target_os = "linux"))]
+mod unsupported;
+#[cfg(target_os = "linux")]
+pub mod watchdog;
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::io;
-use std::sync::{Mutex, PoisonError};
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use seedbed_programs::harness::colours::without_colours;
@@ -14,26 +26,34 @@ use serde::Serialize;
 
 use crate::case::Case;
 use crate::host_files;
-use process::{Ending, Streams};
+use ending::{Ending, Patience};
+use snapshot::Snapshot;
+#[cfg(not(target_os = "linux"))]
+pub use unsupported::{process, snapshot, watchdog};
 
 /// The number of native runs before a failure is reported.
 const CHECKS: u32 = 5;
+/// The time of a test's native runs after which no further one of these starts.
+const CHECKS_TIME: Duration = Duration::from_secs(150);
 
-/// Native runs take turns. Tests that share a port or a file often rely on a lock within their
-/// binary, which does not reach across processes.
-static TURN: Mutex<()> = Mutex::new(());
+/// Waits until no test runs natively. None does while the guard lives.
+///
+/// Native runs take turns, so that a changed file is blamed on one test. Besides, tests that share
+/// a port or a file often rely on a lock within their binary, which reaches no other process.
+pub fn turn() -> MutexGuard<'static, ()> {
+    static TURN: Mutex<()> = Mutex::new(());
+    TURN.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// How a test runs natively.
 #[derive(Clone, Copy)]
 pub struct Conditions {
-    pub time_limit: Duration,
-    /// Whether the test is known to need far less time, so that it hangs if it reaches the limit.
-    pub is_timeout_failure: bool,
-    /// Whether the test may write to the user's folders.
+    pub patience: Patience,
+    /// Whether the test may write files that a simulated run could read.
     pub writes_files: bool,
 }
 
-/// Why a test that passes its seeds has no native result.
+/// Why a test has no native result.
 #[derive(Clone, Copy, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Omission {
@@ -41,8 +61,8 @@ pub enum Omission {
     Sleeps,
     /// A run would find the files that the one before has left.
     ChangesFiles,
-    /// Its only run has reached a limit that says nothing about the test.
-    Unfinished,
+    /// No simulated run has ended, and a native one would not be cut short.
+    MayNotEnd,
 }
 
 impl Display for Omission {
@@ -50,7 +70,7 @@ impl Display for Omission {
         f.write_str(match self {
             Omission::Sleeps => "no native run: it sleeps too long",
             Omission::ChangesFiles => "no native run: it leaves files changed",
-            Omission::Unfinished => "no native run has ended within its limits",
+            Omission::MayNotEnd => "no native run: no simulated one has ended",
         })
     }
 }
@@ -60,19 +80,27 @@ impl Display for Omission {
 pub struct Native {
     pub passes: u32,
     pub failures: u32,
-    /// Whether a run has reached a limit that says nothing about the test. None follows it.
+    /// Whether the user has interrupted a run.
     pub is_cut: bool,
     pub omission: Option<Omission>,
     /// The output of the first run that has failed, and then a line on how it has ended.
     #[serde(skip)]
     pub output: Vec<String>,
+    /// Whether a run has exited with 0 without running the test to its end.
+    #[serde(skip)]
+    pub lacks_evidence: bool,
+    /// The files in the user's folders that have changed during the runs.
+    #[serde(skip)]
+    pub changes: BTreeSet<PathBuf>,
+    #[serde(skip)]
+    time: Duration,
 }
 
 impl Display for Native {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let runs = counted(self.passes + self.failures, "run");
         match (self.passes, self.failures) {
-            (0, 0) if self.is_cut => f.write_str("natively, it has not ended within its limits"),
+            (0, 0) if self.is_cut => f.write_str("its native run was interrupted"),
             (0, 0) => f.write_str("it has not run natively"),
             (passes, 0) => write!(f, "natively, it passes {passes} of {runs}"),
             (_, failures) => write!(f, "natively, it fails {failures} of {runs}"),
@@ -83,10 +111,13 @@ impl Display for Native {
 impl Native {
     /// Runs the test until it has had the runs that a failure needs.
     pub fn check(&mut self, case: &Case, conditions: Conditions) -> Result<(), String> {
-        self.run_while(case, conditions, &|native, _| native.passes + native.failures < CHECKS)
+        self.run_while(case, conditions, &|native, _| {
+            native.passes + native.failures < CHECKS && native.time < CHECKS_TIME
+        })
     }
 
-    /// Runs the test at least once, and then until it fails or has used its `budget`.
+    /// Runs the test at least once, and then until it fails, changes a file or has used its
+    /// `budget`.
     pub fn search(
         &mut self,
         case: &Case,
@@ -94,7 +125,9 @@ impl Native {
         budget: Duration,
     ) -> Result<(), String> {
         self.run_while(case, conditions, &|native, elapsed| {
-            native.failures == 0 && (native.passes == 0 || elapsed < budget)
+            native.failures == 0
+                && native.changes.is_empty()
+                && (native.passes == 0 || elapsed < budget)
         })
     }
 
@@ -102,13 +135,9 @@ impl Native {
         self.passes + self.failures > 0 || self.is_cut
     }
 
-    /// Whether a run has ended early, and so may not have removed its files.
-    pub fn may_leave_files(&self) -> bool {
-        self.failures > 0 || self.is_cut
-    }
-
     pub fn always_fails(&self) -> bool {
-        self.failures >= CHECKS && self.passes == 0
+        let has_all_runs = self.failures >= CHECKS || self.time >= CHECKS_TIME;
+        has_all_runs && self.failures > 0 && self.passes == 0
     }
 
     fn run_while(
@@ -117,30 +146,51 @@ impl Native {
         conditions: Conditions,
         goes_on: &dyn Fn(&Native, Duration) -> bool,
     ) -> Result<(), String> {
-        let _files =
-            (conditions.writes_files && goes_on(self, Duration::ZERO)).then(host_files::write);
-        let begin = Instant::now();
-        while !self.is_cut && !interrupted() && goes_on(self, begin.elapsed()) {
-            let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-            self.run(case, conditions)
-                .map_err(|error| format!("it can't be run natively: {error}"))?;
+        if interrupted() || !goes_on(self, Duration::ZERO) {
+            return Ok(());
         }
-        Ok(())
+        let writes_files = conditions.writes_files || !self.changes.is_empty();
+        let _files = writes_files.then(host_files::write);
+        let begin = Instant::now();
+        let _turn = turn();
+        let before = Snapshot::of(case);
+        let changes = || Snapshot::of(case).changes_since(&before);
+        let run =
+            |native: &mut Native| native.run(case, conditions.patience, &|| !changes().is_empty());
+        // A comparison may take longer than a run, so only the first and the last run get one.
+        let mut result = run(self);
+        self.changes.extend(changes());
+        let mut has_repeated = false;
+        while result.is_ok() && !interrupted() && goes_on(self, begin.elapsed()) {
+            result = run(self);
+            has_repeated = true;
+        }
+        if has_repeated {
+            self.changes.extend(changes());
+        }
+        result.map_err(|error| format!("it can't be run natively: {error}"))
     }
 
-    fn run(&mut self, case: &Case, conditions: Conditions) -> io::Result<()> {
-        let (ending, output) =
-            process::run(&case.invocation, Streams::Both, conditions.time_limit)?;
+    fn run(
+        &mut self,
+        case: &Case,
+        patience: Patience,
+        has_changed_files: &dyn Fn() -> bool,
+    ) -> io::Result<()> {
+        let begin = Instant::now();
+        let (ending, output) = process::run(case, true, patience, has_changed_files)?;
+        self.time += begin.elapsed();
         let failure = match ending {
             Ending::Exit(status) if status.success() => {
                 self.passes += 1;
+                self.lacks_evidence |= case.harness.lacks_evidence(&output);
                 return Ok(());
             }
             Ending::Exit(status) => format!("({status})"),
-            Ending::Timeout if conditions.is_timeout_failure => {
-                format!("(it has not ended within {} s)", conditions.time_limit.as_secs())
+            Ending::Hang => {
+                format!("(it hangs, and is killed after {} s)", begin.elapsed().as_secs())
             }
-            Ending::Timeout | Ending::Cut => {
+            Ending::Interrupt => {
                 self.is_cut = true;
                 return Ok(());
             }

@@ -1,42 +1,34 @@
-//! Runs a command once without the supervisor, and leaves no process and no temporary file.
+//! Runs a command once without the supervisor, and leaves no process.
+//!
+//! A run that is killed may leave the user's files halfway through a change. So it is killed only
+//! if it hangs or is interrupted, and never for its length alone.
 
-use std::collections::BTreeSet;
-use std::io::{PipeReader, Read};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus};
-use std::sync::mpsc::{self, Receiver};
+use std::io::{self, PipeReader, Read};
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, io, thread};
 
-use seedbed_programs::harness::scratch;
+use rustix::process::{Signal, kill_process};
 use seedbed_support::interrupt::interrupted;
 
-use crate::case::Invocation;
+use super::ending::{Ending, Patience};
+use super::tree::{Standstill, descendants};
+use super::watchdog::{Job, Watchdog};
+use crate::case::Case;
+use crate::console;
 
-/// The bytes of output at which a run is ended.
-const OUTPUT_MAX: usize = 100_000_000;
-/// How long the rest of the output is waited for. A process that has escaped may hold the pipe.
+/// The bytes at the end of the output that are kept.
+const OUTPUT_MAX: usize = 50_000_000;
+/// How long the rest of the output is waited for. A process of another user may hold the pipe.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
-const POLLING_INTERVAL_MAX: Duration = Duration::from_millis(20);
-
-/// The streams of a run that are captured.
-pub enum Streams {
-    Stdout,
-    Both,
-}
-
-pub enum Ending {
-    Exit(ExitStatus),
-    Timeout,
-    /// The user has interrupted the run, or it has written too much.
-    Cut,
-}
-
-/// The ids of all processes of this machine.
-fn process_ids() -> BTreeSet<i32> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
-}
+const POLLING_INTERVAL: Duration = Duration::from_millis(20);
+/// The time between two looks at whether a run hangs.
+const INSPECTION_INTERVAL: Duration = Duration::from_millis(500);
+/// The time that an interrupted run has for cleaning up.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
+/// The time after which the user is told which run the command is waiting for.
+const WARNING_TIME: Duration = Duration::from_secs(60);
 
 /// The output of a run. It comes through a pipe, as in a simulation: a test can tell a file apart.
 struct Output {
@@ -46,7 +38,7 @@ struct Output {
 
 impl Output {
     fn of(mut pipe: PipeReader) -> Output {
-        let (sender, pieces) = mpsc::channel();
+        let (sender, pieces) = mpsc::sync_channel(1024);
         thread::spawn(move || {
             let mut buffer = [0; 8192];
             while let Ok(length @ 1..) = pipe.read(&mut buffer)
@@ -56,92 +48,118 @@ impl Output {
         Output { pieces, bytes: Vec::new() }
     }
 
-    /// Takes what arrives within `time`, or until the pipe is closed. Returns whether more fits.
+    /// Takes what arrives within `time`. Returns whether the pipe is still open, as it is for as
+    /// long as the watchdog runs.
     fn receive(&mut self, time: Duration) -> bool {
         let begin = Instant::now();
-        while self.bytes.len() < OUTPUT_MAX
-            && let Ok(piece) = self.pieces.recv_timeout(time.saturating_sub(begin.elapsed()))
-        {
-            self.bytes.extend(piece);
-        }
-        self.bytes.len() < OUTPUT_MAX
-    }
-}
-
-/// A child and its descendants, which are killed when this value is dropped.
-#[cfg_attr(not(unix), allow(dead_code))]
-struct ProcessTree {
-    /// The leader of a new process group.
-    child: Child,
-    /// The child's own `TMPDIR`, by which a descendant is recognised that has left the group.
-    temporary: PathBuf,
-    /// The processes that are older than the child.
-    older: BTreeSet<i32>,
-}
-
-impl ProcessTree {
-    fn spawn(mut command: Command, temporary: &Path) -> io::Result<ProcessTree> {
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        let older = process_ids();
-        let child = command.env("TMPDIR", temporary).spawn()?;
-        Ok(ProcessTree { child, temporary: temporary.to_owned(), older })
-    }
-
-    fn wait(mut self, output: &mut Output, limit: Duration) -> io::Result<Ending> {
-        let begin = Instant::now();
-        while !interrupted() && output.receive(Duration::ZERO) {
-            if let Some(status) = self.child.try_wait()? {
-                return Ok(Ending::Exit(status));
-            } else if begin.elapsed() > limit {
-                return Ok(Ending::Timeout);
+        while let Some(rest) = time.checked_sub(begin.elapsed()) {
+            match self.pieces.recv_timeout(rest) {
+                Ok(piece) => self.bytes.extend(piece),
+                Err(error) => return error == RecvTimeoutError::Timeout,
             }
-            thread::sleep(
-                (begin.elapsed() / 8).clamp(Duration::from_micros(500), POLLING_INTERVAL_MAX),
-            );
-        }
-        Ok(Ending::Cut)
-    }
-
-    #[cfg(unix)]
-    fn kill_descendants(&self) {
-        use rustix::process::{Pid, Signal, kill_process, kill_process_group};
-        let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
-        let variable = [b"TMPDIR=", self.temporary.as_os_str().as_encoded_bytes()].concat();
-        for &id in process_ids().difference(&self.older) {
-            let environment = fs::read(format!("/proc/{id}/environ")).unwrap_or_default();
-            if environment.split(|byte| *byte == 0).any(|it| it == variable)
-                && let Some(id) = Pid::from_raw(id)
-            {
-                // The group has any child that a daemon is starting just now.
-                let _ = kill_process_group(id, Signal::KILL);
-                let _ = kill_process(id, Signal::KILL);
+            if self.bytes.len() > 2 * OUTPUT_MAX {
+                self.bytes.drain(..OUTPUT_MAX);
             }
         }
+        true
     }
 }
 
-impl Drop for ProcessTree {
-    fn drop(&mut self) {
-        #[cfg(unix)]
-        self.kill_descendants();
-        let _ = self.child.kill().and_then(|()| self.child.wait());
+/// Tells whether a run hangs.
+struct Inspector<'a> {
+    patience: Patience,
+    has_changed_files: &'a dyn Fn() -> bool,
+    begin: Instant,
+    next_inspection: Instant,
+    /// The state in which all threads wait, and when it was first seen.
+    standstill: Option<(Standstill, Instant)>,
+}
+
+impl Inspector<'_> {
+    fn finds_hang(&mut self, watchdog: &Watchdog) -> bool {
+        let now = Instant::now();
+        if now < self.next_inspection {
+            return false;
+        }
+        self.next_inspection = now + INSPECTION_INTERVAL;
+        match (Standstill::below(watchdog.id()), &self.standstill) {
+            (Some(state), Some((earlier, since))) if state == *earlier => {
+                return now - *since >= self.patience.blocked;
+            }
+            (state, _) => self.standstill = state.map(|state| (state, now)),
+        }
+        self.patience.polling.is_some_and(|limit| now - self.begin > limit)
+            && !(self.has_changed_files)()
     }
 }
 
-/// Runs `invocation` for at most the time `limit`. The text is its output on the `streams`.
+/// Sends SIGINT to all processes of a run, as a terminal would, and lets them clean up.
+fn interrupt(watchdog: &Watchdog, output: &mut Output) {
+    for process in descendants(watchdog.id()) {
+        let _ = kill_process(process, Signal::INT);
+    }
+    output.receive(GRACE_PERIOD);
+}
+
+fn wait(
+    case: &Case,
+    mut watchdog: Watchdog,
+    output: &mut Output,
+    mut inspector: Inspector<'_>,
+) -> io::Result<Ending> {
+    let mut has_warned = false;
+    while output.receive(POLLING_INTERVAL) && watchdog.process.try_wait()?.is_none() {
+        if interrupted() {
+            interrupt(&watchdog, output);
+            return Ok(Ending::Interrupt);
+        }
+        if inspector.finds_hang(&watchdog) {
+            return Ok(Ending::Hang);
+        }
+        if !has_warned && inspector.begin.elapsed() > WARNING_TIME {
+            has_warned = true;
+            console::warn(&format!(
+                "{} has been running natively for a minute. Ctrl-C ends it, and `--no-native` \
+                 turns such runs off",
+                case.id
+            ));
+        }
+    }
+    watchdog.status().map(Ending::Exit)
+}
+
+/// Runs `case` to its end, and returns its output. That includes standard error if `has_stderr`.
 pub fn run(
-    invocation: &Invocation,
-    streams: Streams,
-    limit: Duration,
+    case: &Case,
+    has_stderr: bool,
+    patience: Patience,
+    has_changed_files: &dyn Fn() -> bool,
 ) -> io::Result<(Ending, String)> {
-    let (temporary, (reader, writer)) = (scratch::folder()?, io::pipe()?);
-    let (mut command, mut output) = (invocation.command(), Output::of(reader));
-    if let Streams::Both = streams {
+    let (reader, writer) = io::pipe()?;
+    let invocation = &case.invocation;
+    let mut command = Job::Test.command(&invocation.program);
+    command.args(&invocation.arguments).current_dir(&invocation.folder);
+    command.env_clear().envs(invocation.environment.iter().cloned());
+    if has_stderr {
         command.stderr(writer.try_clone()?);
     }
     command.stdout(writer);
-    let ending = ProcessTree::spawn(command, temporary.path())?.wait(&mut output, limit)?;
+    let mut output = Output::of(reader);
+    let begin = Instant::now();
+    let next_inspection = begin + INSPECTION_INTERVAL;
+    let inspector =
+        Inspector { patience, has_changed_files, begin, next_inspection, standstill: None };
+    let ending = wait(case, Watchdog::spawn(command)?, &mut output, inspector)?;
     output.receive(OUTPUT_TIMEOUT);
     Ok((ending, String::from_utf8_lossy(&output.bytes).into_owned()))
+}
+
+/// Runs the program of `build` with its arguments, and returns its standard output.
+pub fn run_build(build: &Command) -> io::Result<(ExitStatus, Vec<u8>)> {
+    let mut command = Job::Build.command(build.get_program());
+    command.args(build.get_args()).stdout(Stdio::piped());
+    let mut watchdog = Watchdog::spawn(command)?;
+    let mut stdout = Vec::new();
+    watchdog.process.stdout.take().expect("it is a pipe").read_to_end(&mut stdout)?;
+    Ok((watchdog.status()?, stdout))
 }

@@ -20,7 +20,7 @@ use seedbed_supervisor::local::{
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
-use super::run::{ENDS, PASSES, Plan, Run};
+use super::run::{ENDS, PASSES, Plan, Revision, Run};
 use crate::case::Case;
 use crate::host_files;
 use crate::options::Limits;
@@ -33,6 +33,11 @@ const PATIENCE: Patience = Patience { seconds: 7 * DAY / SECOND, steps: u64::MAX
 const HANG_FACTOR: u64 = 10;
 const HANG_TIME: Time = 60 * SECOND;
 const HANG_CALLS: u64 = 20_000;
+/// A blocked thread is not woken by a timer of the network after this time. Some timers never end,
+/// such as that of TCP's probes of a full window.
+const NETWORK_TIMEOUT_MAX: Time = DAY;
+const TMP: &str = "/tmp";
+const SHARED_MEMORY: &str = "/dev/shm";
 
 /// A test's machine, and what is to be recorded on it.
 pub struct Machine<'a> {
@@ -117,15 +122,35 @@ impl<'a> Machine<'a> {
         record.map_err(|error| format!("the supervisor can't be started: {error}"))?
     }
 
-    /// The namespace of a run whose private files are in `root`.
-    fn namespace(&self, root: &Path) -> io::Result<Namespace> {
-        let (memory, folders) = (root.join("shm"), &self.case.private_folders);
+    /// The value of `TMPDIR` in a run of `plan`, and the real path of that folder. It is the user's
+    /// own if the run's writes there can be private.
+    fn temporary_folder(&self, plan: &Plan) -> (&str, PathBuf) {
+        let invocation = &self.case.invocation;
+        let can_be_private = |path: &Path| {
+            let is_special = ["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it));
+            path.is_dir() && path.parent().is_some() && !is_special
+        };
+        if plan.revision > Revision::First
+            && let Some(value) = invocation.variable("TMPDIR").filter(|value| !value.is_empty())
+            && let Ok(path) = invocation.folder.join(value).canonicalize()
+            && can_be_private(&path)
+        {
+            return (value, path);
+        }
+        (TMP, TMP.into())
+    }
+
+    /// The namespace of a run of `plan` whose private files are in `root`.
+    fn namespace(&self, root: &Path, plan: &Plan) -> io::Result<Namespace> {
+        let memory = root.join("shm");
+        let mut folders = self.case.private_folders.clone();
+        folders.extend(Some(self.temporary_folder(plan).1).filter(|it| !it.starts_with(TMP)));
         fs::create_dir(&memory)?;
         set_mode(root, 0o711).and_then(|()| set_mode(&memory, 0o1777))?;
         // The mount would hide a checkout that is in memory.
-        let is_free = !folders.iter().any(|folder| folder.starts_with("/dev/shm"));
-        let mounts = Vec::from_iter(is_free.then(|| Mount::new("/dev/shm", memory)));
-        Namespace::new("localhost", mounts).with_overlays(root, folders)
+        let is_free = !folders.iter().any(|folder| folder.starts_with(SHARED_MEMORY));
+        let mounts = Vec::from_iter(is_free.then(|| Mount::new(SHARED_MEMORY, memory)));
+        Namespace::new("localhost", mounts).with_overlays(root, &folders)
     }
 
     fn start(&self, tracer: &Tracer, plan: &Plan, devices: Devices) -> io::Result<LocalProcess> {
@@ -133,7 +158,7 @@ impl<'a> Machine<'a> {
         let mut launch = Launch::new(&invocation.program, &invocation.folder);
         launch.arguments.clone_from(&invocation.arguments);
         launch.environment.clone_from(&invocation.environment);
-        launch.environment.push(("TMPDIR".to_owned(), "/tmp".to_owned()));
+        launch.environment.push(("TMPDIR".to_owned(), self.temporary_folder(plan).0.to_owned()));
         launch.seed = plan.seed;
         launch.rules = plan.revision.supervisor();
         launch.processors = self.processors;
@@ -155,7 +180,7 @@ impl<'a> Machine<'a> {
         let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), plan.seed);
         let (outside, cores) =
             (OutsideFiles::new(root.path()), self.core_files.clone().map(CoreFiles::new));
-        let namespace = self.namespace(root.path()).map_err(cannot_start)?;
+        let namespace = self.namespace(root.path(), &plan).map_err(cannot_start)?;
         let devices = Devices {
             namespace: Some(namespace.clone()),
             interface: Some(interface.clone()),
@@ -170,25 +195,32 @@ impl<'a> Machine<'a> {
         let (mut run, mut coverage, mut next) = (Run::default(), self.coverage.cloned(), None);
         coverage.iter_mut().for_each(Coverage::begin);
         let machine = (&mut process, &interface);
+        // The time of the last step after which a thread has a timeout, or in which one has run.
+        let mut last_activity = 0;
         let ending = run_with_coverage(machine, PATIENCE, coverage.as_mut(), &mut |output| {
-            add_step(&mut run, output, &interface);
             run.end = next.unwrap_or(0) / NANOSECONDS;
+            if output.wake.is_some() || output.usage.calls > run.usage.calls {
+                last_activity = run.end;
+            }
+            add_step(&mut run, output, &interface);
             next = output.wake.into_iter().chain(interface.next_timer()).min();
             if self.is_overdue(&run) { Ok(ControlFlow::Break(())) } else { GO_ON }
         })?;
         run.denied = ending.denied;
-        run.is_given_up = ending.failure.is_none() && next.is_some();
+        let is_blocked = ending.failure.is_none() && run.end > last_activity + NETWORK_TIMEOUT_MAX;
+        if is_blocked && plan.revision > Revision::First {
+            run.end = last_activity;
+        }
+        run.is_given_up = ending.failure.is_none() && next.is_some() && !is_blocked;
+        run.lacks_evidence = ending.failure == Some(Failure::Exited(0))
+            && self.case.harness.lacks_evidence(&run.stdout.text);
         if self.takes_stacks {
             run.stacks = Stacks::recorded_by(tracer);
             let threads = waiting_threads(&[Some(&process)]).into_iter();
             run.stacks.threads = threads.map(|(node, thread)| Waiter::new(node, thread)).collect();
         }
         drop(process);
-        let folders = self.case.private_folders.iter().filter(|it| it.parent().is_some());
-        for folder in folders {
-            run.changes.extend(namespace.changes_in(folder));
-            run.writes.extend(namespace.writes_in(folder));
-        }
+        self.record_writes(&namespace, &plan, &mut run);
         let outside = Outside::of(&outside);
         let mut stop = match &ending.failure {
             Some(failure) => stop_at(failure),
@@ -202,6 +234,18 @@ impl<'a> Machine<'a> {
         }
         let core_files = cores.iter().flat_map(CoreFiles::written).collect();
         Ok(Record { plan, run, stop, outside, coverage, core_files })
+    }
+
+    /// Adds to `run` what it has written in its `namespace`.
+    fn record_writes(&self, namespace: &Namespace, plan: &Plan, run: &mut Run) {
+        let folders = self.case.private_folders.iter().filter(|it| it.parent().is_some());
+        for folder in folders {
+            run.changes.extend(namespace.changes_in(folder));
+            run.writes.extend(namespace.writes_in(folder));
+        }
+        let (_, temporary) = self.temporary_folder(plan);
+        run.uses_temporary_files = !namespace.writes_in(&temporary).is_empty();
+        run.leaves_temporary_files = !namespace.changes_in(&temporary).is_empty();
     }
 
     fn is_overdue(&self, run: &Run) -> bool {

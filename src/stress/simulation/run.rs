@@ -24,7 +24,7 @@ pub const ENDS: &str = "the test ends";
 pub enum Revision {
     /// The rules of traces of version 1.
     First,
-    /// The supervisor has [`Rules::V6`].
+    /// The supervisor has [`Rules::V6`], and the test has the user's `TMPDIR`.
     #[default]
     FileIdentity,
 }
@@ -88,9 +88,12 @@ pub struct Run {
     pub end: Time,
     #[serde(skip)]
     pub usage: Usage,
-    /// Whether the run was ended for its length, while a timer was still set.
+    /// Whether the run was ended for its length, although its threads might have gone on.
     #[serde(skip)]
     pub is_given_up: bool,
+    /// Whether the process has exited with 0, but its harness has not run the test to its end.
+    #[serde(skip)]
+    pub lacks_evidence: bool,
     /// The long loops that have turned out to wait for no other thread.
     #[serde(skip)]
     pub computations: Vec<Site>,
@@ -103,6 +106,12 @@ pub struct Run {
     /// The files there that the run may have written at any time, even if it has removed them.
     #[serde(skip)]
     pub writes: BTreeSet<PathBuf>,
+    /// Whether the run has written in its `TMPDIR`.
+    #[serde(skip)]
+    pub uses_temporary_files: bool,
+    /// Whether the run has left a change there.
+    #[serde(skip)]
+    pub leaves_temporary_files: bool,
     /// The first other machine to which the test has sent a packet, in vain.
     #[serde(skip)]
     pub unreachable: Option<SocketAddr>,

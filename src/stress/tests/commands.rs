@@ -56,7 +56,8 @@ pub fn symbolic_links_lead_to_the_private_files_as_they_do_natively() {
     assert_eq!(fs::read_to_string(project.path("data/a")).unwrap(), "old\n");
     project.run("sh -ex script").expect(0, &[]);
     let line = r#"cargo seedbed stress --seeds 0 -- sh -c 'ln -sf "$PWD" data/root; exit 1'"#;
-    project.run(line).expect(1, &["may have changed 1 file of your machine (data/root)"]);
+    // The second native run follows the link of the first.
+    project.run(line).expect(1, &["may have changed 2 files of your machine (crate, data/root)"]);
 }
 
 pub fn a_native_run_leaves_no_daemon() {

@@ -2,9 +2,12 @@
 
 mod bad_input;
 mod commands;
+mod evidence;
 mod failures;
 mod help;
+mod native;
 mod project;
+mod reports;
 mod verdicts;
 
 use std::process::ExitCode;
@@ -40,6 +43,22 @@ fn main() -> ExitCode {
         commands::a_pass_without_a_native_run_says_so,
         commands::native_runs_spoil_no_report_and_their_leftovers_are_named,
         help::each_help_has_examples_and_short_options_in_groups,
+        evidence::an_early_exit_is_vacuous,
+        evidence::a_constructor_hides_no_test_and_runs_only_in_the_simulation,
+        evidence::a_custom_harness_runs_what_it_runs_under_cargo,
+        native::each_change_of_a_native_run_is_named_and_ends_the_loop,
+        native::a_test_that_is_too_long_keeps_its_file,
+        native::a_flaky_test_with_long_sleeps_starts_no_native_run,
+        native::an_interrupted_native_run_may_clean_up,
+        native::no_process_outlives_a_killed_command,
+        native::all_runs_have_the_users_temporary_folder,
+        reports::a_shell_reads_any_words_back_from_a_printed_command,
+        reports::a_replay_repeats_a_script_of_two_lines_and_tells_another_failure,
+        reports::another_panic_is_not_reproduced,
+        reports::a_trace_of_version_1_replays_under_its_own_rules,
+        reports::a_report_that_is_lost_is_an_error,
+        reports::junit_tells_a_failure_from_a_test_without_a_verdict,
+        reports::a_likely_cause_needs_a_run_that_passes_without_it,
         verdicts::a_plain_test_needs_one_seed_and_keeps_its_attributes,
         verdicts::a_test_has_its_folder_and_variables_and_changes_nothing,
         verdicts::native_runs_tell_a_difference_from_a_flaky_test,
@@ -53,6 +72,9 @@ fn main() -> ExitCode {
         failures::a_race_is_found_replayed_debugged_and_kept,
         failures::a_trace_of_the_other_processor_guards,
         failures::a_hang_has_the_stacks_of_all_threads_and_its_fix_passes,
+        evidence::the_settings_of_cargo_and_libtest_apply,
+        native::a_native_run_is_killed_if_it_is_blocked_but_not_if_it_is_slow,
+        reports::a_blocked_run_has_its_stacks_and_is_not_said_to_sleep,
         verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];
     let trials = quick.map(|it| trial(it, false)).into_iter().chain(slow.map(|it| trial(it, true)));

@@ -13,7 +13,7 @@ pub const AS_COMMAND: &str = "SEEDBED_AS_COMMAND";
 const MANIFEST: &str = r#"
 package = { name = "fixture", edition = "2024" }
 lib.path = "lib.rs"
-test = [{ name = "custom", path = "custom.rs", harness = false }]
+test = [{ name = "custom", path = "custom.rs", harness = false, test = false }]
 [workspace]
 "#;
 
@@ -21,9 +21,9 @@ pub struct Project(TempDir);
 
 /// What a command has printed, and how it has ended.
 pub struct Ended {
-    status: Option<i32>,
+    pub status: Option<i32>,
     pub stdout: String,
-    stderr: String,
+    pub stderr: String,
 }
 
 impl Project {
@@ -54,7 +54,13 @@ impl Project {
     }
 
     pub fn write(&self, name: &str, text: &str) {
-        fs::write(self.path(name), text).unwrap();
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    pub fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
     }
 
     /// The command for a `line` of the shell, in which cargo finds this build of `cargo-seedbed`.

@@ -26,7 +26,8 @@ pub fn a_plain_test_needs_one_seed_and_keeps_its_attributes() {
 
 pub fn a_test_has_its_folder_and_variables_and_changes_nothing() {
     let project = Project::new();
-    let line = "OF_THE_USER='a b' cargo seedbed test --seeds 0..15 --json -- world custom";
+    let line = "OF_THE_USER='a b' cargo seedbed test --seeds 0..15 --json \
+                --lib --test custom world";
     let ended = project.run(line).expect(0, &["has a custom harness"]);
     assert_eq!(ended.of_tests("/seeds"), [15; 4]);
     let files = ["lib.rs", "new", "moved", "of-custom", "target/debug/deps/new"];

@@ -1,0 +1,68 @@
+//! Whether a replay fails as its trace has recorded, although the code may have been edited.
+
+use std::fmt::{self, Display};
+
+use crate::simulation::Trace;
+use crate::simulation::run::ENDS;
+
+/// A panic, as Rust's default hook prints it.
+struct Panic<'a> {
+    /// The file, the line and the column.
+    location: &'a str,
+    /// The first line of the message.
+    message: &'a str,
+}
+
+impl Panic<'_> {
+    fn first_in(stderr: &str) -> Option<Panic<'_>> {
+        let mut lines = stderr.split_once(" panicked at ")?.1.lines();
+        let location = lines.next()?.trim_end_matches(':');
+        Some(Panic { location, message: lines.next().unwrap_or_default() })
+    }
+
+    /// An edit moves a panic or rewords it, and another schedule gives it other numbers.
+    fn resembles(&self, other: &Panic<'_>) -> bool {
+        let words = |message: &str| message.replace(|letter: char| letter.is_ascii_digit(), "");
+        self.location == other.location || words(self.message) == words(other.message)
+    }
+}
+
+/// What tells one failure of a test from another.
+pub struct Symptom<'a> {
+    /// How the process has ended; `None` if it hangs.
+    ending: Option<&'a [String]>,
+    panic: Option<Panic<'a>>,
+}
+
+impl Symptom<'_> {
+    pub fn of(failure: &Trace) -> Symptom<'_> {
+        let violation = failure.verdict.violation().filter(|it| it.property != ENDS);
+        Symptom {
+            ending: violation.map(|violation| violation.reasons.as_slice()),
+            panic: Panic::first_in(&failure.run.stderr.text),
+        }
+    }
+
+    pub fn resembles(&self, other: &Symptom<'_>) -> bool {
+        self.ending == other.ending
+            && match (&self.panic, &other.panic) {
+                (Some(one), Some(other)) => one.resembles(other),
+                (one, other) => one.is_none() && other.is_none(),
+            }
+    }
+}
+
+impl Display for Symptom<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.ending {
+            Some(reasons) => f.write_str(&reasons.join(", "))?,
+            None => f.write_str("it hangs")?,
+        }
+        match &self.panic {
+            Some(Panic { location, message }) => {
+                write!(f, ", after a panic at {location}: {message}")
+            }
+            None => Ok(()),
+        }
+    }
+}
