@@ -1,7 +1,9 @@
 //! Tests of `cargo seedbed`, on the crate in `fixture`. This program also acts as that command.
 
+mod agreement;
 mod bad_input;
 mod commands;
+mod corpus;
 mod evidence;
 mod failures;
 mod help;
@@ -72,6 +74,7 @@ fn main() -> ExitCode {
         failures::a_race_is_found_replayed_debugged_and_kept,
         failures::a_trace_of_the_other_processor_guards,
         failures::a_hang_has_the_stacks_of_all_threads_and_its_fix_passes,
+        agreement::nightly_cargo_nextest_and_seedbed_run_the_same_tests_with_the_same_verdicts,
         evidence::the_settings_of_cargo_and_libtest_apply,
         native::a_native_run_is_killed_if_it_is_blocked_but_not_if_it_is_slow,
         reports::a_blocked_run_has_its_stacks_and_is_not_said_to_sleep,
