@@ -1,4 +1,4 @@
-# Builds the command `seedbed` for Linux and macOS, and attaches it to the release of a tag.
+# Builds `seedbed` and `cargo-seedbed` for Linux and macOS, and attaches them to a tag's release.
 # A pull request that changes these steps runs them, but publishes nothing.
 name: release
 on:
@@ -25,11 +25,16 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal --target "$TARGET"
-      - run: cargo +1.95 build --locked --release --target "$TARGET" -p models
+      - run: >-
+          cargo +1.95 build --locked --release --target "$TARGET"
+          -p models --bin seedbed -p cargo-seedbed --example cargo-seedbed
       - name: Every scenario has its expected verdict
         run: |
           "target/$TARGET/release/seedbed"
-      - run: .ci/archive "target/$TARGET/release/seedbed" "$TARGET" .
+      - name: The command `cargo seedbed` starts
+        run: |
+          "target/$TARGET/release/examples/cargo-seedbed" --version
+      - run: .ci/archive "target/$TARGET/release" "$TARGET" .
       - name: The tag is the version, where `cargo binstall` looks for the archive
         if: github.ref_type == 'tag'
         run: ls "seedbed-$GITHUB_REF_NAME-$TARGET.tar.gz"
