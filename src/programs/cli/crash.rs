@@ -204,5 +204,5 @@ pub fn run(options: &CrashOptions) -> Result<u8, String> {
         output::print_details(&report.notes());
         output::print_lines(&report.listing());
     }
-    Ok(report.verdict.status())
+    report.unwritten.map_or(Ok(report.verdict.status()), Err)
 }

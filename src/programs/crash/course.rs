@@ -92,6 +92,7 @@ fn failures(
     findings: &mut Findings,
     states: &States<'_>,
     options: &Options<'_>,
+    unwritten: &mut Option<String>,
 ) -> Result<Vec<Failure>, String> {
     let groups = std::mem::take(&mut findings.groups).into_values();
     let ranked = groups.map(|group| ((group.example.id.harshness(), group.example.id), group));
@@ -108,8 +109,11 @@ fn failures(
     let (test, mut failures) = (states.workload.test, Vec::new());
     for (number, Group { example, ending, is_written, states }) in (1..).zip(groups) {
         let is_saved = is_written && number <= SHOWN_MAX;
-        let folder = is_saved.then(|| options.out.join(format!("failure-{number}")));
-        folder.iter().try_for_each(|folder| saved::save(test, &example, folder))?;
+        let mut folder = is_saved.then(|| options.out.join(format!("failure-{number}")));
+        if let Err(error) = folder.iter().try_for_each(|it| saved::save(test, &example, it)) {
+            unwritten.get_or_insert(error);
+            folder = None;
+        }
         let State { id, promises, outage, recovery, .. } = example;
         failures.push(Failure {
             cause: id.harshness().0,
@@ -124,6 +128,15 @@ fn failures(
         });
     }
     Ok(failures)
+}
+
+/// Writes the page of `report`. A full disk must not cost the user the failures themselves.
+fn with_written_page(mut report: Report) -> Report {
+    if let Err(error) = report.page.iter().try_for_each(|path| report.write_page(path)) {
+        report.unwritten.get_or_insert(error);
+        report.page = None;
+    }
+    report
 }
 
 impl Test {
@@ -204,7 +217,8 @@ impl Test {
         controls.require_pass()?;
         let (search, mut findings) = check_states(states, checks, options)?;
         let mut caveats = Vec::new();
-        let failures = failures(&mut findings, states, options)?;
+        let mut unwritten = None;
+        let failures = failures(&mut findings, states, options, &mut unwritten)?;
         let verdict = match failures.first() {
             Some(first) => {
                 Verdict::Violated(Violation::irrevocable(PROPERTY, first.headline(), None))
@@ -233,9 +247,9 @@ impl Test {
             uncovered: uncovered.into_iter().collect(),
             page: (!failures.is_empty()).then(|| options.out.join("report.html")),
             failures,
+            unwritten,
             ..Report::new(self, verdict)
         };
-        report.page.iter().try_for_each(|path| report.write_page(path))?;
-        Ok(report)
+        Ok(with_written_page(report))
     }
 }

@@ -103,6 +103,8 @@ pub struct Report {
     pub failures: Vec<Failure>,
     /// The path of the page, if there is a failure.
     pub page: Option<PathBuf>,
+    /// The error for the first saved state or page that can't be written.
+    pub unwritten: Option<String>,
 }
 
 impl Report {
@@ -125,6 +127,7 @@ impl Report {
             uncovered: Vec::new(),
             failures: Vec::new(),
             page: None,
+            unwritten: None,
         }
     }
 
@@ -189,7 +192,8 @@ impl Report {
             };
             format!("the search has ended early, {why}: it may lack failures, and milder causes")
         });
-        uncovered.chain(early_end).chain(self.coverage.as_ref().and_then(Coverage::note)).collect()
+        let coverage = self.coverage.as_ref().and_then(Coverage::note);
+        uncovered.chain(early_end).chain(coverage).chain(self.unwritten.clone()).collect()
     }
 
     /// The lines that describe the failures.

@@ -13,6 +13,7 @@ pub fn all() -> Vec<Trial> {
     trials![
         the_listing_and_the_page_say_which_call_is_lost,
         the_printed_command_checks_a_copy_of_the_saved_state_again,
+        a_failure_is_printed_although_it_cannot_be_saved,
         a_search_can_stop_at_its_first_failure,
         an_interrupt_reports_the_failures_so_far,
         a_saved_state_keeps_its_absolute_links_wherever_it_is,
@@ -57,6 +58,14 @@ fn the_printed_command_checks_a_copy_of_the_saved_state_again() {
     }
     folder.expect(&again.replace("sh check", "true"), 0, "failure-1: the check passes");
     folder.expect("crash --recheck work --check true", 2, "work is no saved state");
+}
+
+fn a_failure_is_printed_although_it_cannot_be_saved() {
+    let options = "--out /dev/null/out --setup 'echo a > f' --check 'test -s f'";
+    let arguments = crash(options, "sh -c 'echo b > f; echo ok'");
+    let printed = folder().expect(&arguments, 2, "can't be written");
+    assert!(printed.contains("1. after a crash, the check exits with status 1"), "{printed}");
+    assert!(!printed.contains("view:") && !printed.contains("recheck:"), "{printed}");
 }
 
 fn a_search_can_stop_at_its_first_failure() {
