@@ -11,7 +11,7 @@ use crate::harness::regressions::{Keep, Kept};
 use crate::harness::report::Report;
 use crate::harness::schedules::Replayer;
 use crate::harness::settings::current_name;
-use crate::harness::text::quoted;
+use crate::harness::text::shell_line;
 
 /// The options that choose seeds, or spread them. Each has a value.
 const OF_SEEDS: [&str; 8] =
@@ -56,7 +56,7 @@ impl Keeping {
                     seed => seed.to_string(),
                 };
                 let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
-                Keeping::Offered(quoted(&with_keep(words.collect(), seeds)))
+                Keeping::Offered(shell_line(&with_keep(words.collect(), seeds)))
             }
             (Err(reason), true) => Keeping::NotKept(reason),
             (Err(_), false) => Keeping::Nothing,

@@ -12,7 +12,7 @@ use crate::harness::judges::Judges;
 use crate::harness::replays::Replays;
 use crate::harness::show::{Files, Show, Text};
 use crate::harness::summary::Summary;
-use crate::harness::text::{excerpt, quoted};
+use crate::harness::text::{excerpt, quoted, shell_line};
 use crate::harness::verdict::Verdict;
 
 /// Prints the first line of a report, in the colour of its verdict.
@@ -51,7 +51,7 @@ pub fn print_json(report: &Value) {
 
 /// Prints where a trace of `test` is saved, and the commands that take its files.
 pub fn print_files<T: Show>(test: &T, files: &Files) {
-    let (seedbed, trace) = (own_name(), quoted_path(&files.trace));
+    let seedbed = own_name();
     let mut lines = files.lines(quoted_path);
     if let Some((path, Judges { object, models, .. })) = files.history.as_ref().zip(test.judges()) {
         let options = quoted(&["--object", object, "--model", &models.join(",")].map(String::from));
@@ -59,8 +59,10 @@ pub fn print_files<T: Show>(test: &T, files: &Files) {
             .push(Label::History.line(&format!("{seedbed} judge {} {options}", quoted_path(path))));
     }
     if test.is_deterministic() {
-        let command = quoted(&test.command());
-        lines.push(Label::Replay.line(&format!("{seedbed} replay {trace} -- {command}")));
+        let mut words = Vec::from_iter(std::env::args().take(1));
+        words.extend(["replay".to_owned(), path_word(&files.trace), "--".to_owned()]);
+        words.extend(test.command());
+        lines.push(Label::Replay.line(&shell_line(&words)));
     }
     print_lines(&lines);
 }
@@ -70,10 +72,15 @@ pub fn own_name() -> String {
     quoted(&Vec::from_iter(std::env::args().take(1)))
 }
 
-pub fn quoted_path(path: &Path) -> String {
+/// `path` as an argument of a command.
+fn path_word(path: &Path) -> String {
     let text = path.display().to_string();
     // A command would take such a path for an option.
-    quoted(&[if text.starts_with('-') { format!("./{text}") } else { text }])
+    if text.starts_with('-') { format!("./{text}") } else { text }
+}
+
+pub fn quoted_path(path: &Path) -> String {
+    shell_line(&[path_word(path)])
 }
 
 /// The progress line of shrinking. A command that prints JSON shows none.
