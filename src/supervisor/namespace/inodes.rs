@@ -32,6 +32,14 @@ impl Times {
     }
 }
 
+/// The owner and the mode of another user's file, which its copy can't have.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ownership {
+    pub user: u32,
+    pub group: u32,
+    pub mode: u32,
+}
+
 /// What a machine knows about one file.
 #[derive(Clone, Copy, Debug, Default)]
 struct Record {
@@ -39,6 +47,7 @@ struct Record {
     number: Option<u64>,
     /// The file's times; `None` for a file of the host that the machine has not changed.
     times: Option<Times>,
+    ownership: Option<Ownership>,
 }
 
 /// The virtual metadata of a machine's files.
@@ -86,9 +95,18 @@ impl Inodes {
         self.records.entry(file).or_default().times = Some(times);
     }
 
+    /// The ownership that `file` seems to have, if it is the copy of another user's file.
+    pub fn ownership(&self, file: Identity) -> Option<Ownership> {
+        self.records.get(&file)?.ownership
+    }
+
+    pub fn set_ownership(&mut self, file: Identity, ownership: Ownership) {
+        self.records.entry(file).or_default().ownership = Some(ownership);
+    }
+
     /// Notes that `file` is new at the time `now`.
     pub fn create(&mut self, file: Identity, now: Time) {
-        self.records.insert(file, Record { number: None, times: Some(Times::all(now)) });
+        self.records.insert(file, Record { times: Some(Times::all(now)), ..Record::default() });
     }
 
     /// Notes that the new file `copy` takes the place of `original`, with its number and its times.
@@ -112,7 +130,8 @@ impl Inodes {
         while let Some(path) = unvisited.pop() {
             let Ok(metadata) = path.symlink_metadata() else { continue };
             let (file, old) = (Identity::of(&metadata), Some(Times::OLD));
-            let record = known.get(&file).copied().unwrap_or(Record { number: None, times: old });
+            let record =
+                known.get(&file).copied().unwrap_or(Record { times: old, ..Record::default() });
             self.records.insert(file, record);
             if metadata.is_dir() {
                 let entries = path.read_dir().into_iter().flatten().flatten();

@@ -1,11 +1,13 @@
 //! What a program sees of its host, as in a container: its own name, and paths that lead elsewhere.
 #![cfg_attr(not(supervised), allow(dead_code))]
 
+mod copies;
 mod inodes;
 mod stored_times;
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::io;
 #[cfg(unix)]
 use std::os::unix::fs::PermissionsExt;
@@ -13,7 +15,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
-pub(crate) use inodes::{Inodes, Times};
+pub(crate) use copies::{Anchored, Copies};
+pub(crate) use inodes::{Inodes, Ownership, Times};
 pub use stored_times::{backdate_directory, times_in_directory};
 
 use seedbed_support::small::{SmallSet, by_insertion};
@@ -121,6 +124,18 @@ pub(crate) struct SocketName {
     pub real: Vec<u8>,
 }
 
+/// An entry of a directory, without its name.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Entry {
+    /// The entry's file; `None` if that has yet to be generated.
+    pub file: Option<Identity>,
+    /// The type of the file, such as `DT_REG`.
+    pub kind: u8,
+}
+
+/// The entries of a directory in their order, each after the offset that follows it and its name.
+pub(crate) type Listing = Rc<[(i64, OsString, Entry)]>;
+
 /// The state of a machine that has its own `/tmp`, `/proc` and `/sys`, and virtual metadata.
 #[derive(Debug)]
 pub(crate) struct PrivateFiles {
@@ -135,6 +150,11 @@ pub(crate) struct PrivateFiles {
     /// Whether the tracer follows the symbolic links in and into the `overlays`. Otherwise Linux
     /// does, and so a link's target must be copied with all that is in it.
     pub follows_links: bool,
+    /// The further state of a machine whose programs hold only copies of the files in the
+    /// `overlays`. That needs further overlays, and [`Rules::V6`](crate::Rules::V6).
+    pub copies: OnceCell<RefCell<Copies>>,
+    /// The directories that a program has begun to list, with their entries at that time.
+    pub listings: RefCell<BTreeMap<Identity, Listing>>,
     /// Whether the machine may have changed anything in the `overlays`.
     pub has_changes: Cell<bool>,
     /// The paths in further overlays that the machine may have created, changed or removed.
@@ -238,6 +258,8 @@ impl Namespace {
             overlays,
             copied,
             follows_links: !further.is_empty(),
+            copies: OnceCell::new(),
+            listings: RefCell::default(),
             has_changes: Cell::new(false),
             written: RefCell::default(),
             mounts_in_tmp,
@@ -289,7 +311,11 @@ impl Namespace {
         let known = copied.iter().map(PathBuf::as_path).filter(|it| it.starts_with(folder));
         for shown in known.chain([folder]) {
             let Ok(entries) = own(shown).read_dir() else {
-                changes.extend((shown != folder).then(|| shown.to_owned()));
+                // A file may have been copied only to be read.
+                let is_intact = private.copies.get().is_some()
+                    && !private.written.borrow().contains(shown)
+                    && own(shown).symlink_metadata().is_ok();
+                changes.extend((shown != folder && !is_intact).then(|| shown.to_owned()));
                 continue;
             };
             let paths = entries.flatten().map(|entry| shown.join(entry.file_name()));

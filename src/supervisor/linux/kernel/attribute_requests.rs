@@ -19,6 +19,8 @@ pub(super) enum Attribute {
     Owner([u64; 2]),
     Times,
     Extended,
+    /// What an `ioctl` of a file system sets, such as the flags of `chattr`.
+    Flags,
 }
 
 impl Attribute {
@@ -34,8 +36,27 @@ impl Attribute {
             }
             Attribute::Times => Some(CallKind::Touch),
             Attribute::Extended => Some(CallKind::Setxattr),
+            Attribute::Flags => None,
         }
     }
+}
+
+/// The bits of an `ioctl`'s request that name its group, and the groups of the file systems.
+pub(super) const REQUEST_GROUP: i32 = 0xff00;
+pub(super) const FILE_SYSTEM_GROUPS: [i32; 4] = [0x5800, 0x6600, 0x7600, 0x9400];
+
+/// Like [`request`], but also for an `ioctl` that passes a setting to a file system.
+pub(super) fn any_request(call: &Syscall) -> Option<(Attribute, PathBuf)> {
+    if call.number() != SYS_ioctl {
+        return request(call);
+    }
+    let [fd, number, ..] = call.arguments();
+    // The two highest bits say that Linux reads the argument, and does not write it.
+    let is_setting = number as u32 >> 30 == 1;
+    if !is_setting || !FILE_SYSTEM_GROUPS.contains(&(number as i32 & REQUEST_GROUP)) {
+        return None;
+    }
+    Some((Attribute::Flags, call.tracee.descriptor_path(fd as i32).canonicalize().ok()?))
 }
 
 /// The attribute that `call` changes, and the real path of its file; `None` for any other call.

@@ -6,14 +6,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
+use nix::fcntl::OFlag;
 
-use super::Kernel;
 use super::descriptors::File;
 use super::disk::{DiskCall, written_file};
 use super::path_requests::{
     LINKS_MAX, Named, Request, WORKING_DIRECTORY, followed, path, real_path, request,
 };
 use super::thread::Syscall;
+use super::{Kernel, attribute_requests};
 use crate::Rules;
 use crate::disk::path_of;
 use crate::identity::Identity;
@@ -30,6 +31,8 @@ enum Effect {
     Relinks,
     /// The call changes the length of the file.
     Truncates { is_emptied: bool },
+    /// The call changes an attribute of the file, or gives it a further name.
+    Alters,
 }
 
 /// A change of a file that a system call is about to make.
@@ -39,6 +42,13 @@ pub(super) struct Change {
     /// The file that is at the path before the call.
     before: Option<Identity>,
     effect: Effect,
+}
+
+impl Change {
+    /// The real path of the directory entry that the change may create.
+    pub fn new_entry(&self) -> Option<PathBuf> {
+        real_path(&self.path).filter(|_| self.effect != Effect::Alters)
+    }
 }
 
 /// The changes that `call` makes by a path, if it succeeds.
@@ -79,6 +89,24 @@ fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
     }
 }
 
+/// The change of a file's attribute or of its number of links that `call` makes, if it succeeds.
+/// Whatever the program writes by a new link also changes the file at its old path.
+fn alteration_of(call: &Syscall) -> Option<Change> {
+    let [first, second, .., flags, _] = call.arguments();
+    let path = match call.number() {
+        SYS_link => real_path(&path(call, (WORKING_DIRECTORY, first)).ok()?)?,
+        SYS_linkat if call.tracee.read_path(second).ok()?.is_empty() => {
+            call.tracee.descriptor_path(first as i32).canonicalize().ok()?
+        }
+        SYS_linkat if flags as i32 & AT_SYMLINK_FOLLOW != 0 => {
+            followed(call, path(call, (first, second)).ok()?).canonicalize().ok()?
+        }
+        SYS_linkat => real_path(&path(call, (first, second)).ok()?)?,
+        _ => attribute_requests::any_request(call)?.1,
+    };
+    Some(Change { before: Identity::at(&path), path, effect: Effect::Alters })
+}
+
 /// The path that `call` looks up in order to read a file or its metadata, if it does. A call that
 /// may create the file that it reads relies only on its directory.
 fn looked_up(call: &Syscall) -> Option<PathBuf> {
@@ -105,7 +133,7 @@ fn looked_up(call: &Syscall) -> Option<PathBuf> {
 }
 
 /// The flags of `call`, if it opens a file.
-fn open_flags(call: &Syscall) -> Option<i32> {
+pub(super) fn open_flags(call: &Syscall) -> Option<i32> {
     match (call.number(), call.arguments()) {
         (SYS_open, [_, flags, ..]) | (SYS_openat, [_, _, flags, ..]) => Some(flags as i32),
         (SYS_openat2, [_, _, address, ..]) => call.tracee.read_value(address).ok(),
@@ -155,8 +183,10 @@ impl Kernel {
         let has_use = self.devices.outside.is_some() || self.private_files().is_some();
         let descriptors = &self.tasks.processes[&call.process].descriptors;
         let descriptor = |index: usize| descriptors.get(call.arguments()[index] as i32).ok();
+        let has_copies = self.copying_files().is_some();
+        let mut changes = Vec::from_iter(has_copies.then(|| alteration_of(call)).flatten());
         match kind.filter(|_| has_use && self.rules >= Rules::V4) {
-            Some(DiskCall::ByPath) => return changes_of(call).unwrap_or_default(),
+            Some(DiskCall::ByPath) => changes.extend(changes_of(call).unwrap_or_default()),
             // A synchronous write is handled again when its wait has ended.
             Some(DiskCall::Write) if call.deadline.is_none() => {
                 let file = written_file(call, descriptors);
@@ -171,12 +201,16 @@ impl Kernel {
                     self.note_read(&file);
                     if call.arguments()[2] as i32 & PROT_WRITE != 0 {
                         self.note_write(&file);
+                    } else if has_copies && file.flags().is_ok_and(|it| it.contains(OFlag::O_RDWR))
+                    {
+                        // An `mprotect`, which is not trapped, can make the mapping writable.
+                        self.note_outside_write(&file);
                     }
                 }
             }
             _ => {}
         }
-        Vec::new()
+        changes
     }
 
     /// Notes the `changes` of `call`, which has succeeded with `result`.
@@ -191,6 +225,7 @@ impl Kernel {
                 Effect::Creates => (real_path(&path), Identity::at(&path)),
                 Effect::Relinks => (real_path(&path), None),
                 Effect::Truncates { is_emptied } => (Some(path), before.filter(|_| is_emptied)),
+                Effect::Alters => (Some(path), None),
             };
             if let Some(outside) = &self.devices.outside {
                 real.iter().for_each(|real| outside.note_change(real, before));
@@ -198,6 +233,7 @@ impl Kernel {
             }
             match effect {
                 Effect::Truncates { .. } => before.into_iter().for_each(|file| self.touch(file)),
+                Effect::Alters => {}
                 _ => self.note_entry(real.as_deref(), fresh),
             }
         }
@@ -207,7 +243,7 @@ impl Kernel {
     /// does not count, since most programs go on whether they have made it or found it.
     pub(super) fn note_existence(&self, changes: &[Change]) {
         let Some(outside) = &self.devices.outside else { return };
-        let files = changes.iter().filter(|change| !change.path.is_dir());
+        let files = changes.iter().filter(|it| it.effect != Effect::Alters && !it.path.is_dir());
         files.filter_map(|change| change.before).for_each(|file| outside.note_read(file));
     }
 
@@ -216,6 +252,7 @@ impl Kernel {
     pub(super) fn note_entry(&self, real: Option<&Path>, created: Option<Identity>) {
         let Some(private) = self.private_files() else { return };
         if let Some(file) = created {
+            private.listings.borrow_mut().remove(&file);
             private.inodes.borrow_mut().create(file, self.clock.read(CLOCK_REALTIME));
         }
         real.and_then(Path::parent).and_then(Identity::at).inspect(|parent| self.touch(*parent));
@@ -230,6 +267,11 @@ impl Kernel {
     /// Notes that the regular `file` is about to be written.
     pub(super) fn note_write(&self, file: &File) {
         self.touch(file.identity());
+        self.note_outside_write(file);
+    }
+
+    /// Notes that the regular `file` may be written, if it is outside the program's folders.
+    fn note_outside_write(&self, file: &File) {
         if let Some(outside) = &self.devices.outside
             && !file.is_located.replace(true)
             && file.status.st_nlink > 0

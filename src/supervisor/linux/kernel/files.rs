@@ -107,7 +107,7 @@ impl Streams {
 }
 
 /// The addresses and lengths of a call's buffers, in chunks, without what it has written already.
-fn chunks(call: &Syscall) -> Result<impl Iterator<Item = (u64, usize)> + use<>> {
+pub(super) fn chunks(call: &Syscall) -> Result<impl Iterator<Item = (u64, usize)> + use<>> {
     let [_, address, count, ..] = call.arguments();
     let buffers = match call.number() {
         libc::SYS_readv | libc::SYS_writev | libc::SYS_preadv => {

@@ -2,42 +2,41 @@
 //!
 //! The entries are sorted by a hash of their names, as on ext4. The hash of the last entry that was
 //! returned is the offset of the open directory, so no further state is needed, and a program may
-//! remove entries while it lists them.
+//! remove entries while it lists them. Since [`Rules::V6`], the sorted entries are kept from the
+//! start of a listing to its end, so that its cost is linear.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::FileType;
+use std::mem::MaybeUninit;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirEntryExt, FileTypeExt};
 use std::path::Path;
 
 use nix::errno::Errno;
-use nix::fcntl::OFlag;
+use nix::fcntl::{AtFlags, OFlag};
+use nix::sys::stat::fstatat;
 use nix::unistd::{Whence, lseek};
 use nix::{Result, libc};
+use rustix::fs::RawDir;
 use seedbed_support::small::by_insertion;
 
 use super::is_generated;
+use crate::Rules;
 use crate::disk::path_of;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::File;
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::linux::tracer_error::TracerResult;
+use crate::namespace::{Entry, Listing};
 
 /// The offset of a directory that has been listed to its end. All file systems accept it.
 const END: i64 = i32::MAX as i64 - 1;
 /// The bytes of a `linux_dirent64` without its name: two words, the length and the type.
 const HEADER_SIZE: usize = 19;
-
-/// An entry of a directory, without its name.
-#[derive(Clone, Copy)]
-pub(super) struct Entry {
-    /// The entry's file; `None` if that has yet to be generated.
-    pub file: Option<Identity>,
-    /// The type of the file, such as `DT_REG`.
-    pub kind: u8,
-}
+/// The bytes of entries that the tracer gets from Linux at once.
+const BUFFER_SIZE: usize = 1 << 15;
 
 impl Entry {
     fn at(path: &Path) -> Option<Entry> {
@@ -57,6 +56,51 @@ fn kind_of(kind: FileType) -> u8 {
         (kind.is_block_device(), libc::DT_BLK),
     ];
     kinds.into_iter().find(|(is_it, _)| *is_it).map_or(libc::DT_UNKNOWN, |(_, kind)| kind)
+}
+
+/// The type of an entry, such as `DT_REG`, whose file has this `mode`.
+fn kind_of_mode(mode: u32) -> u8 {
+    ((mode & libc::S_IFMT) >> 12) as u8
+}
+
+/// The real entries of `directory`, without the dots. They are read by the program's own open file,
+/// since a watch would notice another. This moves the offset of that file.
+fn read_entries(directory: &File) -> Result<Vec<(OsString, Entry)>> {
+    lseek(&directory.fd, 0, Whence::SeekSet)?;
+    let mut buffer = vec![MaybeUninit::uninit(); BUFFER_SIZE];
+    let mut reader = RawDir::new(&directory.fd, &mut buffer);
+    let mut entries = Vec::new();
+    while let Some(entry) = reader.next() {
+        let entry = entry.of_tracer_if("listing a directory", |errno| errno != Errno::ENOENT)?;
+        let name = OsStr::from_bytes(entry.file_name().to_bytes());
+        let file = Some(Identity(directory.status.st_dev, entry.ino()));
+        let mode = match entry.file_type() {
+            rustix::fs::FileType::Unknown => {
+                fstatat(&directory.fd, name, AtFlags::AT_SYMLINK_NOFOLLOW)
+                    .map_or(0, |it| it.st_mode)
+            }
+            kind => kind.as_raw_mode(),
+        };
+        if name != "." && name != ".." {
+            entries.push((name.to_owned(), Entry { file, kind: kind_of_mode(mode) }));
+        }
+    }
+    Ok(entries)
+}
+
+/// The entries of the directory at the real path `listed`, which the tracer opens. Those of a
+/// process in `/proc` have no identities.
+fn entries_at(listed: &Path, is_real_process: bool) -> Result<Vec<(OsString, Entry)>> {
+    let opened = listed.metadata().and_then(|metadata| Ok((metadata, listed.read_dir()?)));
+    let (metadata, listing) =
+        opened.of_tracer_if("listing a directory", |errno| errno != Errno::ENOENT)?;
+    let device = Identity::of(&metadata).0;
+    let entries = listing.flatten().map(|entry| {
+        let file = Some(Identity(device, entry.ino())).filter(|_| !is_real_process);
+        let kind = entry.file_type().map_or(libc::DT_UNKNOWN, kind_of);
+        (entry.file_name(), Entry { file, kind })
+    });
+    Ok(entries.collect())
 }
 
 /// The offset of a directory after the entry `name`. Numbers keep their order only in a directory
@@ -90,16 +134,10 @@ impl Kernel {
         }
         // A directory of the host's `/tmp` may have been copied since it was opened.
         let listed = Some(self.namespace().readable(&shown)).filter(|_| real == shown);
-        let listed = listed.filter(|listed| *listed != real && listed.is_dir()).unwrap_or(link);
-        let opened = listed.metadata().and_then(|metadata| Ok((metadata, listed.read_dir()?)));
-        let (metadata, listing) =
-            opened.of_tracer_if("listing a directory", |errno| errno != Errno::ENOENT)?;
-        let device = Identity::of(&metadata).0;
-        for entry in listing.flatten() {
-            let file = Some(Identity(device, entry.ino())).filter(|_| !is_real_process);
-            let kind = entry.file_type().map_or(libc::DT_UNKNOWN, kind_of);
-            entries.insert(entry.file_name(), Entry { file, kind });
-        }
+        entries.extend(match listed.filter(|listed| *listed != real && listed.is_dir()) {
+            None if self.rules >= Rules::V6 && !is_real_process => read_entries(directory)?,
+            listed => entries_at(&listed.unwrap_or(link), is_real_process)?,
+        });
         let of_host = self.private_files().map(|it| it.host_entries(&shown)).unwrap_or_default();
         let of_host = of_host.into_iter().map(|name| (shown.join(&name), name));
         let mounts = self.namespace().mounts.iter().filter(|it| it.point.parent() == Some(&shown));
@@ -111,48 +149,105 @@ impl Kernel {
         Ok(entries)
     }
 
+    /// The entries of `directory`, which the program sees at `shown`, in the order of a listing.
+    fn sorted_entries(&self, directory: &File, shown: &Path) -> Result<Listing> {
+        let is_generated = is_generated(shown);
+        let entries = self.entries(directory)?.into_iter();
+        let entries = entries.map(|(name, it)| (offset_after(&name, is_generated), name, it));
+        let mut entries = Vec::from_iter(entries);
+        entries.sort_by_key(|(offset, ..)| *offset);
+        Ok(entries.into())
+    }
+
+    /// What has become of the `earlier` entry `name` of `directory`, which the program sees at
+    /// `shown`; `None` if it has been removed.
+    fn renewed(
+        &self,
+        directory: &File,
+        shown: &Path,
+        name: &OsStr,
+        earlier: Entry,
+    ) -> Option<Entry> {
+        let path = shown.join(name);
+        if name == "." || name == ".." || self.namespace().mounts.iter().any(|it| it.point == path)
+        {
+            return Some(earlier);
+        }
+        match fstatat(&directory.fd, name, AtFlags::AT_SYMLINK_NOFOLLOW) {
+            Ok(status) => {
+                let file = Some(Identity(status.st_dev, status.st_ino));
+                Some(Entry { file, kind: kind_of_mode(status.st_mode) })
+            }
+            Err(Errno::ENOENT) => Entry::at(&self.namespace().readable(&path)),
+            Err(_) => Some(earlier),
+        }
+    }
+
+    /// The records of the entries of `directory` after the offset `start`, as far as they fit into
+    /// the buffer of `call`, and the offset after them.
+    fn records(&self, call: &Syscall, directory: &File, start: i64) -> Result<(Vec<u8>, i64)> {
+        let real = std::fs::read_link(path_of(&directory.fd)).unwrap_or_default();
+        let shown = self.shown_path(&real);
+        let keeps = self.rules >= Rules::V6 && !is_generated(&shown);
+        let listings = self.private_files().filter(|_| keeps).map(|private| &private.listings);
+        let kept = listings.and_then(|it| it.borrow_mut().remove(&directory.identity()));
+        let kept = kept.filter(|_| start > 0);
+        let is_kept = kept.is_some();
+        let listing = kept.map_or_else(|| self.sorted_entries(directory, &shown), Ok)?;
+        let rest = &listing[listing.partition_point(|(offset, ..)| *offset <= start)..];
+        let room = call.arguments()[2] as u32 as usize;
+        let mut bytes = Vec::new();
+        let mut reached = start;
+        // Entries with the same hash can only be returned together.
+        for group in rest.chunk_by(|one, next| one.0 == next.0) {
+            let size: usize = group.iter().map(|(_, name, _)| record_size(name)).sum();
+            if bytes.len() + size > room {
+                if let Some(listings) = listings {
+                    listings.borrow_mut().insert(directory.identity(), listing.clone());
+                }
+                return if bytes.is_empty() { Err(Errno::EINVAL) } else { Ok((bytes, reached)) };
+            }
+            for (offset, name, entry) in group {
+                let entry = if is_kept {
+                    self.renewed(directory, &shown, name, *entry)
+                } else {
+                    Some(*entry)
+                };
+                if let Some(Entry { file, kind }) = entry {
+                    let number = file.map_or(*offset as u64, |file| self.inode_number(file));
+                    bytes.extend(record(call, number, *offset, name, kind));
+                }
+                reached = *offset;
+            }
+        }
+        Ok((bytes, END))
+    }
+
     /// Handles `getdents` and `getdents64`.
     pub(in crate::linux::kernel) fn list_directory(
         &mut self,
         call: &mut Syscall,
     ) -> Result<Action> {
-        let (directory, [_, address, room, ..]) = (self.file(call)?, call.arguments());
+        let directory = self.file(call)?;
         if directory.kind() != libc::S_IFDIR || directory.flags()?.contains(OFlag::O_PATH) {
             return Ok(Action::Pass);
         }
         let start = lseek(&directory.fd, 0, Whence::SeekCur)?;
-        if start >= END {
+        if self.rules < Rules::V6 && start >= END {
             return Ok(Action::Return(0));
-        } else if nix::sys::stat::fstat(&directory.fd)?.st_nlink == 0 {
-            return Err(Errno::ENOENT);
         }
-        let entries = self.entries(&directory)?.into_iter();
-        let real = std::fs::read_link(path_of(&directory.fd)).unwrap_or_default();
-        let is_generated = is_generated(&self.shown_path(&real));
-        let entries = entries.map(|(name, it)| (offset_after(&name, is_generated), name, it));
-        let mut entries = Vec::from_iter(entries);
-        entries.retain(|(offset, ..)| *offset > start);
-        entries.sort_by_key(|(offset, ..)| *offset);
-        let (mut bytes, mut reached) = (Vec::new(), start);
-        // Entries with the same hash can only be returned together.
-        let mut groups = entries.chunk_by(|one, next| one.0 == next.0).peekable();
-        let size = |(_, name, _): &(i64, OsString, Entry)| record_size(name);
-        while let Some(group) = groups.next_if(|group| {
-            bytes.len() + group.iter().map(size).sum::<usize>() <= room as u32 as usize
-        }) {
-            for (offset, name, Entry { file, kind }) in group {
-                let number = file.map_or(*offset as u64, |file| self.inode_number(file));
-                bytes.extend(record(call, number, *offset, name, *kind));
-                reached = *offset;
-            }
-        }
-        if groups.peek().is_none() {
-            reached = END;
-        } else if bytes.is_empty() {
-            return Err(Errno::EINVAL);
-        }
-        call.tracee.write(address, &bytes)?;
-        lseek(&directory.fd, reached, Whence::SeekSet).map(|_| Action::Return(bytes.len() as i64))
+        let records = if nix::sys::stat::fstat(&directory.fd)?.st_nlink == 0 {
+            Err(Errno::ENOENT)
+        } else if start >= END {
+            Ok((Vec::new(), start))
+        } else {
+            self.records(call, &directory, start)
+        };
+        let written = records.and_then(|(bytes, reached)| {
+            call.tracee.write(call.arguments()[1], &bytes).map(|()| (bytes.len(), reached))
+        });
+        lseek(&directory.fd, written.map_or(start, |(_, reached)| reached), Whence::SeekSet)?;
+        written.map(|(length, _)| Action::Return(length as i64))
     }
 }
 

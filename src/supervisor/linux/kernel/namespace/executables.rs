@@ -6,9 +6,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
+use nix::libc::AT_FDCWD;
 use nix::unistd::{AccessFlags, access};
 
 use super::PATH_SIZE;
+use super::copies::Purpose;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::Access;
 use crate::linux::kernel::thread::Syscall;
@@ -19,6 +21,19 @@ use crate::linux::tracer_error::{TracerResult, is_exhaustion};
 const EXECUTABLE_LENGTH: usize = 512;
 
 impl Kernel {
+    /// The real path of the interpreter that a script names by the absolute `path`.
+    fn place_interpreter(&self, call: &Syscall, mut path: PathBuf) -> Result<PathBuf> {
+        if let Some(private) = self.copying_files() {
+            path = self.look_up(call, AT_FDCWD, &path, Access::Read, true)?.unwrap_or(path);
+            if let Some(real) = private.prepare(&path, Purpose::Execute)? {
+                return Ok(real);
+            }
+        } else if self.private_files().is_some_and(|private| private.follows_links) {
+            path = self.follow_links(call, path, Access::Read, true)?;
+        }
+        Ok(self.namespace().readable(&path))
+    }
+
     /// Makes an `exec` run the file `real`, in the place of the path in its argument `index`.
     ///
     /// For a script, the call runs the interpreter instead, since Linux would show it the script's
@@ -30,12 +45,8 @@ impl Kernel {
         real: &Path,
     ) -> Result<()> {
         let words = interpreter_of(real);
-        let mut interpreter = words.first().map(|name| PathBuf::from(OsStr::from_bytes(name)));
-        if self.private_files().is_some_and(|private| private.follows_links) {
-            let follow = |path| self.follow_links(call, path, Access::Read, true);
-            interpreter = interpreter.map(follow).transpose()?;
-        }
-        let program = interpreter.map(|path| self.namespace().readable(&path));
+        let interpreter = words.first().map(|name| PathBuf::from(OsStr::from_bytes(name)));
+        let program = interpreter.map(|path| self.place_interpreter(call, path)).transpose()?;
         let program = program.as_deref().unwrap_or(real).as_os_str().as_bytes();
         let padding = vec![b'/'; EXECUTABLE_LENGTH.saturating_sub(program.len())];
         let mut strings = [&padding, program, &[0]].concat();

@@ -13,7 +13,6 @@ use nix::errno::Errno;
 use nix::{Result, libc};
 use seedbed_support::small::SmallMap;
 
-use super::directories::Entry;
 use super::joined;
 use super::machine_files::{Content, MACHINE_FILES};
 use super::process_texts::PROCESS_FILES;
@@ -22,6 +21,7 @@ use crate::linux::credentials;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Id, Syscall};
 use crate::linux::tracer_error::TracerResult;
+use crate::namespace::Entry;
 use crate::output::Denied;
 
 /// The entries of a process's directory that are Linux's own, because they show nothing that
@@ -92,6 +92,16 @@ impl Kernel {
         };
         let owner = self.tasks.threads.get(&task.thread)?.process;
         (task.is_process || owner == process).then_some(task)
+    }
+
+    /// The tracer's path for `shown`, if that is a link to a file which a process holds.
+    pub(super) fn task_link(&self, call: &Syscall, shown: &Path) -> Option<PathBuf> {
+        let resolved = without_self(call, shown);
+        let OfTask { thread, rest, .. } = self.of_task(&resolved)?;
+        let is_link =
+            REAL_ENTRIES.iter().any(|(name, kind)| *kind == libc::DT_LNK && rest == *name)
+                || rest.parent() == Some(Path::new("fd"));
+        is_link.then(|| self.tasks.threads[&thread].tracee.proc_path(rest))
     }
 
     fn node(&mut self, call: &Syscall, shown: &Path) -> Option<Node> {

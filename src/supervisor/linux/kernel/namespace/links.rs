@@ -43,7 +43,7 @@ pub(super) fn follows_last_link(call: &Syscall, path: &Path, access: Access) -> 
 }
 
 /// The components of `path`, from the last to the first.
-fn reversed_names(path: &Path) -> impl Iterator<Item = OsString> {
+pub(super) fn reversed_names(path: &Path) -> impl Iterator<Item = OsString> {
     path.iter().rev().filter(|name| *name != ".").map(OsString::from)
 }
 

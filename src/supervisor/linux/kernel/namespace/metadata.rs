@@ -19,7 +19,7 @@ use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{WORKING_DIRECTORY, path};
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::linux::tracee::checked;
-use crate::namespace::Times;
+use crate::namespace::{Ownership, Times};
 use crate::time::{MICROSECOND, NANOSECOND, SECOND, Time};
 
 /// The major and the minor number of the device on which all files seem to be.
@@ -29,6 +29,7 @@ const TERMINAL: u64 = makedev(136, 0);
 const BLOCK: u64 = 4096;
 /// The bytes of the file system, of which half are free.
 const DISK_SIZE: u64 = 256 << 30;
+pub(super) const FREE_SPACE: u64 = DISK_SIZE / 2;
 const INODES: u64 = 1 << 24;
 
 /// The device of the host's `/proc`.
@@ -72,6 +73,10 @@ impl Kernel {
         self.private_files().map_or(file.1, |private| private.inodes.borrow_mut().number(file))
     }
 
+    fn ownership_of(&self, file: Identity) -> Option<Ownership> {
+        self.private_files()?.inodes.borrow().ownership(file)
+    }
+
     fn times_of(&self, file: Identity, mode: u32, modified: Timespec) -> Times {
         self.inputs.iter().for_each(|inputs| inputs.note_status(file));
         let known = self.private_files().and_then(|private| private.inodes.borrow().times(file));
@@ -85,6 +90,7 @@ impl Kernel {
         [links, size]: [u64; 2],
         mtime: Timespec,
     ) -> Status {
+        let links = self.private_files().map_or(links, |it| it.shown_links(file, links));
         // Linux has made these files at the real time.
         let is_recent = links == 0 || Some(file.0) == *PROC_DEVICE;
         let mtime = if is_recent { timespec(Times::OLD.modified) } else { mtime };
@@ -128,6 +134,9 @@ impl Kernel {
             ctime: timespec(status.times.changed),
             ..real
         };
+        if let Some(Ownership { user, group, mode }) = self.ownership_of(file) {
+            shown = Stat { uid: user, gid: group, mode, ..shown };
+        }
         if self.is_fstat_of_terminal(call, file) {
             shown.mode = (real.mode & !S_IFMT) | S_IFCHR;
             shown.rdev = TERMINAL;
@@ -143,7 +152,7 @@ impl Kernel {
         let file = Identity(makedev(real.dev[0].into(), real.dev[1].into()), real.ino);
         let sizes = [real.nlink.into(), real.size];
         let status = self.status(file, real.mode.into(), sizes, real.mtime);
-        let shown = Statx {
+        let mut shown = Statx {
             mask: real.mask | STATX_BTIME,
             dev: DEVICE,
             ino: status.number,
@@ -158,6 +167,9 @@ impl Kernel {
             mnt_id: 1,
             ..real
         };
+        if let Some(Ownership { user, group, mode }) = self.ownership_of(file) {
+            shown = Statx { uid: user, gid: group, mode: mode as u16, ..shown };
+        }
         call.tracee.write_value(address, &shown).map(|()| Action::Executed(0))
     }
 
@@ -169,8 +181,8 @@ impl Kernel {
             bsize: BLOCK,
             frsize: BLOCK,
             blocks,
-            bfree: blocks / 2,
-            bavail: blocks / 2,
+            bfree: FREE_SPACE / BLOCK,
+            bavail: FREE_SPACE / BLOCK,
             files: INODES,
             ffree: INODES / 2,
             fsid: 1,

@@ -3,10 +3,14 @@
 //! With private files, `resolution` finds the real file for a path. `overlays` lays the machine's
 //! `/tmp` over the host's, and `generated` has `/proc` and `/sys`, whose texts are in
 //! `machine_files` and `process_texts`. `metadata` and `directories` answer the calls that look at
-//! files.
+//! files. `copies`, `placeholders`, `copy_paths` and `copy_calls` give each file of an overlay one
+//! identity, and `space` notices when `TMPDIR` is full.
 //! `lookups` records the paths on which a run depends.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+mod copies;
+mod copy_calls;
+mod copy_paths;
 mod directories;
 mod executables;
 mod generated;
@@ -15,9 +19,11 @@ mod lookups;
 mod machine_files;
 mod metadata;
 mod overlays;
+mod placeholders;
 mod process_texts;
 mod report_file;
 mod resolution;
+mod space;
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -35,6 +41,7 @@ use crate::linux::tracee::{Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
 use crate::linux::vdso_layout::SHARED_SIZE;
 use crate::namespace::{Namespace, PrivateFiles};
+pub(super) use copy_calls::CopyHandler;
 pub(super) use machine_files::{random_uuid, uptime};
 
 const PATH_SIZE: usize = PATH_MAX as usize;

@@ -8,6 +8,8 @@
 //! with all that is in it, unless the tracer follows the links.
 //!
 //! A file that was opened only for reading stays the host's, so `fchmod` and the like fail on it.
+//! Since [`Rules::V6`](crate::Rules::V6), a machine with further overlays has the stricter rule of
+//! the module `copies` instead.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::ffi::OsString;
@@ -43,21 +45,24 @@ fn first_step(link: &Path) -> io::Result<PathBuf> {
 
 impl PrivateFiles {
     /// The path in the machine's directory for `shown`, a path in an overlay.
-    fn own(&self, shown: &Path) -> PathBuf {
+    pub(super) fn own(&self, shown: &Path) -> PathBuf {
         joined(&self.directory, shown.strip_prefix("/").unwrap_or(shown))
     }
 
-    fn is_overlaid(&self, shown: &Path) -> bool {
+    pub(super) fn is_overlaid(&self, shown: &Path) -> bool {
         self.overlays.iter().any(|overlay| shown.starts_with(overlay))
     }
 
-    fn is_mounted(&self, shown: &Path) -> bool {
+    pub(super) fn is_mounted(&self, shown: &Path) -> bool {
         self.mounts_in_tmp.iter().any(|point| shown.starts_with(point))
     }
 
     /// Whether the machine sees the host's entry at `shown`, a path in an overlay. It never sees a
     /// socket, a named pipe or a device, by which it would reach other programs.
-    fn shows_host_entry(&self, shown: &Path) -> bool {
+    pub(super) fn shows_host_entry(&self, shown: &Path) -> bool {
+        if self.has_copies() {
+            return self.host_entry(shown).is_some();
+        }
         let copied = self.copied.borrow();
         let is_replaced = |path: &Path| match self.own(path).symlink_metadata() {
             Ok(own) => path == shown || !own.is_dir(),
@@ -73,6 +78,8 @@ impl PrivateFiles {
     pub(super) fn locate(&self, shown: &Path, access: Access) -> Option<PathBuf> {
         if !self.is_overlaid(shown) || self.is_mounted(shown) {
             return None;
+        } else if access == Access::Read && self.has_copies() {
+            return Some(self.inspected(shown).unwrap_or_else(|_| self.own(shown)));
         } else if access == Access::Read {
             // A loader looks for many missing files, and a replaced path would cost each a stop.
             let is_missing = self.is_unchanged() && shown.symlink_metadata().is_err();
@@ -109,6 +116,7 @@ impl PrivateFiles {
     pub(super) fn locate_target(&self, shown: &Path) -> Option<PathBuf> {
         self.has_changes.set(true);
         match self.follows_links {
+            true if self.has_copies() => self.is_overlaid(shown).then(|| shown.to_owned()),
             true => self.is_overlaid(shown).then(|| self.own(shown)),
             false => self.locate(shown, Access::Remove),
         }

@@ -14,6 +14,7 @@ use std::path::{Component, Path, PathBuf};
 use nix::Result;
 use nix::errno::Errno;
 
+use super::copy_paths::corrected_following;
 use super::links::follows_last_link;
 use super::{is_generated, joined};
 use crate::linux::arch::libc::*;
@@ -113,13 +114,16 @@ impl Kernel {
             return Ok(None);
         } else if is_target {
             let has_parents = path.components().any(|it| it == Component::ParentDir);
-            let private = self.private_files().filter(|_| !has_parents);
+            let private = self.private_files().filter(|it| !has_parents || it.has_copies());
             let real = private.and_then(|it| it.locate_target(path)).or_else(|| {
                 (path.is_absolute() && !is_generated(path)).then(|| self.namespace().readable(path))
             });
             return Ok(real.filter(|real| real != path));
         }
-        self.translate(call, start_of(call, index), path, access_of(call, index)?)
+        let access = access_of(call, index)?;
+        let corrected = self.copying_files().and_then(|_| corrected_following(call, index));
+        let follows_last = corrected.unwrap_or_else(|| follows_last_link(call, path, access));
+        self.translate_following(call, start_of(call, index), path, access, follows_last)
     }
 
     /// Whether `call` creates a symbolic link among the host's files, and `links` will follow it.
@@ -150,6 +154,18 @@ impl Kernel {
         path: &Path,
         access: Access,
     ) -> Result<Option<PathBuf>> {
+        self.translate_following(call, start, path, access, follows_last_link(call, path, access))
+    }
+
+    /// Like `translate`, but a link that is the last name of `path` counts only if `follows_last`.
+    fn translate_following(
+        &mut self,
+        call: &Syscall,
+        start: i32,
+        path: &Path,
+        access: Access,
+        follows_last: bool,
+    ) -> Result<Option<PathBuf>> {
         let base = match start {
             _ if path.as_os_str().is_empty() => return Ok(None),
             _ if path.is_absolute() => Ok(PathBuf::from("/")),
@@ -161,10 +177,22 @@ impl Kernel {
             self.inputs.iter().for_each(|inputs| inputs.set_incomplete());
             return Ok(None);
         };
-        let shown = self.without_parents(call, &self.shown_path(&base).join(path))?;
-        let shown =
-            self.follow_links(call, shown, access, follows_last_link(call, path, access))?;
-        let real = self.place(call, &shown, access)?;
+        let named = self.shown_path(&base).join(path);
+        let (shown, real) = if self.copying_files().is_some() {
+            let Some(shown) = self.look_up(call, start, path, access, follows_last)? else {
+                return Ok(None);
+            };
+            let real = self.place_copy(call, &shown, access)?;
+            // A program gets the path by which it is executed, and may act on the name of its link.
+            let keeps_name =
+                call.number() == SYS_execve && named.canonicalize().is_ok_and(|it| it == real);
+            (shown, if keeps_name { named } else { real })
+        } else {
+            let shown = self.without_parents(call, &named)?;
+            let shown = self.follow_links(call, shown, access, follows_last)?;
+            let real = self.place(call, &shown, access)?;
+            (shown, real)
+        };
         self.note_input(call, &shown, &real);
         if call.number() == SYS_execve {
             self.record_executable(&real);

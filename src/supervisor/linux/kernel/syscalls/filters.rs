@@ -6,6 +6,7 @@ use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule}
 use crate::Rules;
 use crate::devices::Devices;
 use crate::linux::arch::number_of_call;
+use crate::linux::kernel::attribute_requests::{FILE_SYSTEM_GROUPS, REQUEST_GROUP};
 use crate::linux::kernel::disk::CLONES;
 use crate::linux::kernel::locks::NEVER_WAITS;
 
@@ -48,6 +49,10 @@ pub(super) const fn has_none(argument: u8, flags: i32) -> Condition {
     Condition::Masked { argument, mask: flags, value: 0 }
 }
 
+const fn is_in_group(group: i32) -> Condition {
+    Condition::Masked { argument: 1, mask: REQUEST_GROUP, value: group }
+}
+
 /// An `open` that would wait if its file is a named pipe.
 pub(super) const OPEN_MAY_WAIT: Filter = Filter::AnyOf(&[has_none(1, NEVER_WAITS)]);
 /// An `openat` that would wait if its file is a named pipe.
@@ -76,6 +81,17 @@ pub(super) const SHARES_FILE: Filter = Filter::AnyOf(&[Condition::Masked {
     mask: MAP_SHARED | MAP_ANONYMOUS,
     value: MAP_SHARED,
 }]);
+/// An `mmap` of a file.
+pub(super) const MAPS_FILE: Filter = Filter::AnyOf(&[has_none(3, MAP_ANONYMOUS)]);
+/// An `lseek` whose result depends on the holes of its file.
+pub(super) const SEEKS_HOLES: Filter = Filter::AnyOf(&[is(2, SEEK_DATA), is(2, SEEK_HOLE)]);
+/// An `ioctl` that a file system handles.
+pub(super) const FILE_SYSTEM_REQUESTS: Filter = Filter::AnyOf(&[
+    is_in_group(FILE_SYSTEM_GROUPS[0]),
+    is_in_group(FILE_SYSTEM_GROUPS[1]),
+    is_in_group(FILE_SYSTEM_GROUPS[2]),
+    is_in_group(FILE_SYSTEM_GROUPS[3]),
+]);
 /// An `mmap` of code.
 pub(super) const MAPS_CODE: Filter = Filter::AnyOf(&[has(2, PROT_EXEC)]);
 /// A `prctl` about the signal for the end of the parent.

@@ -135,7 +135,9 @@ pub(super) fn refused_call(call: &Syscall, error: Errno, rules: Rules) -> Option
 /// The system calls that stop a thread under the revision `rules` and with `devices`.
 pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
     let mut all = Trapped::new();
-    let has_private_files = devices.namespace.as_ref().is_some_and(|it| it.private.is_some());
+    let private = devices.namespace.as_ref().and_then(|it| it.private.as_ref());
+    let has_private_files = private.is_some();
+    let has_copies = private.is_some_and(|it| it.copies.get().is_some());
     let notes_changes = rules >= Rules::V4 && (has_private_files || devices.outside.is_some());
     for (number, row) in numbered_rows() {
         let (treatment, filter) = row.under(rules);
@@ -146,6 +148,7 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
             devices.interface.as_ref().and(row.network).map(|(filter, _)| filter),
             devices.namespace.as_ref().and(row.namespace).map(|(filter, _)| filter),
             row.private.filter(|_| has_private_files).map(|_| Filter::Always),
+            row.copies.filter(|_| has_copies).map(|(filter, _)| filter),
             row.disk
                 .filter(|it| devices.disk.is_some() || notes_changes && is_change(it))
                 .map(|it| it.0),
@@ -181,6 +184,8 @@ impl Kernel {
             action
         } else if let Some(action) = self.namespace_call(call, row.namespace.map(|it| it.1))? {
             action
+        } else if let Some(action) = self.copy_call(call, row.copies.map(|it| it.1))? {
+            action
         } else if let Some(action) = self.observe(call, &Kernel::point_of_attribute)? {
             action
         } else if let Some((_, kind)) = row.disk
@@ -190,15 +195,25 @@ impl Kernel {
             action
         } else {
             changes = self.begin_changes(call, row.disk.map(|it| it.1));
-            self.treat(call, row)?
+            let treated = self.treat(call, row);
+            treated.inspect_err(|errno| self.check_space(call, &changes, -(*errno as i64)))?
         };
         let action = match action {
             Action::Pass if call.replaced_arguments.is_some() || !changes.is_empty() => {
                 call.pass_replaced()?
             }
+            Action::Pass if self.is_checked_write(call) => {
+                let result = call.execute(call.number(), &[])?;
+                self.check_space(call, &changes, result);
+                // Threads switch as if the tracer had not waited for the result.
+                call.finish(result).map(|()| Action::Pass)?
+            }
             Action::Pass => self.pass_recorded(call)?,
             action => action,
         };
+        if let Action::Executed(result) | Action::Return(result) = action {
+            self.check_space(call, &changes, result);
+        }
         match action {
             Action::Executed(result @ 0..) => self.complete_changes(call, changes, result),
             Action::Executed(error) if error == -(Errno::EEXIST as i64) => {

@@ -185,7 +185,8 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "No power loss undoes the change. Without a namespace, the current time of a file is \
              the host's."),
         (Note::UntranslatedPaths,
-            "A namespace does not translate the path, and no power loss undoes a change."),
+            "A namespace does not translate the path, and no power loss undoes a change. An \
+             [existing test](test-files.md) gets `ENOSYS`."),
         (Note::OwnRoot,
             "The namespace's files, such as `/etc/hosts`, are not in the new root. The disk does \
              not follow an absolute symbolic link there, nor `/..`."),

@@ -57,7 +57,7 @@ pub fn page() -> String {
         ("The network interface emulates Internet sockets.", names(&|row| row.network.is_some())),
         (
             "The namespace has its own paths, metadata, host name and objects of System V.",
-            names(&|row| row.namespace.is_some() || row.private.is_some()),
+            names(&|row| row.namespace.is_some() || row.private.is_some() || row.copies.is_some()),
         ),
         ("The disk records changes, and syncs take time.", names(&|row| row.disk.is_some())),
     ] {

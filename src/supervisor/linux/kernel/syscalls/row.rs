@@ -7,7 +7,7 @@ use super::notes::Note;
 use crate::Rules;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::disk::DiskCall;
-use crate::linux::kernel::namespace::NamespaceCall;
+use crate::linux::kernel::namespace::{CopyHandler, NamespaceCall};
 use crate::linux::kernel::network::{NetworkCall, SocketHandler};
 use crate::linux::kernel::thread::{Action, Syscall};
 
@@ -48,6 +48,8 @@ pub(super) struct Row {
     pub namespace: Option<(Filter, NamespaceCall)>,
     /// The handler that replaces the treatment on a machine with private files.
     pub private: Option<Handler>,
+    /// The arguments with which a machine that holds only copies traps the call, and its handler.
+    pub copies: Option<(Filter, CopyHandler)>,
     /// The arguments with which a disk traps the call, and what the call means to the disk.
     pub disk: Option<(Filter, DiskCall)>,
 }
@@ -55,7 +57,7 @@ pub(super) struct Row {
 const fn row(name: &'static str, treatment: Treatment, note: Note) -> Row {
     let (filter, earlier) = (Filter::Always, None);
     let (network, namespace, private, disk) = (None, None, None, None);
-    Row { name, treatment, filter, earlier, note, network, namespace, private, disk }
+    Row { name, treatment, filter, earlier, note, network, namespace, private, copies: None, disk }
 }
 
 pub(super) const fn emulated(name: &'static str, handler: Handler, note: Note) -> Row {
@@ -106,6 +108,16 @@ impl Row {
     /// Gives the call to `handler` on a machine with private files, once its paths are translated.
     pub const fn private(self, handler: Handler) -> Row {
         Row { private: Some(handler), ..self }
+    }
+
+    /// Shows the call to `handler` first, on a machine that holds only copies of the host's files.
+    pub const fn on_copy(self, handler: CopyHandler) -> Row {
+        self.on_copy_if(Filter::Always, handler)
+    }
+
+    /// Like `on_copy`, but such a machine traps only the calls that `filter` selects.
+    pub const fn on_copy_if(self, filter: Filter, handler: CopyHandler) -> Row {
+        Row { copies: Some((filter, handler)), ..self }
     }
 
     /// Restricts the treatment to the calls that `filter` selects.

@@ -20,7 +20,9 @@ const FORBIDDEN: Treatment = Treatment::Refused(Errno::EPERM);
 
 #[rustfmt::skip]
 pub(super) static TABLE: &[Row] = &[
-    emulated("read", Kernel::read, Transfers).on_socket(Kernel::receive_from_socket),
+    emulated("read", Kernel::read, Transfers)
+        .on_socket(Kernel::receive_from_socket)
+        .on_copy(Kernel::read_placeholder),
     emulated("write", Kernel::write, Transfers)
         .on_socket(Kernel::send_to_socket)
         .on_disk(DiskCall::Write),
@@ -33,11 +35,12 @@ pub(super) static TABLE: &[Row] = &[
     passed("fstat", Metadata).private(Kernel::stat),
     passed("lstat", Metadata).paths(&[0]).private(Kernel::stat),
     emulated("poll", Kernel::poll, Virtual),
-    passed("lseek", Metadata),
+    passed("lseek", Metadata).on_copy_if(SEEKS_HOLES, Kernel::seek_in_placeholder),
     tracked("mmap", Kernel::map_code, Code)
         .only(MAPS_CODE)
         .before_v4(PASSED)
-        .on_disk_if(SHARES_FILE, DiskCall::Mapping),
+        .on_disk_if(SHARES_FILE, DiskCall::Mapping)
+        .on_copy_if(MAPS_FILE, Kernel::map_placeholder),
     passed("mprotect", Memory).on_disk_if(MAKES_WRITABLE, DiskCall::Mapping),
     passed("munmap", Memory),
     passed("brk", Memory),
@@ -46,10 +49,15 @@ pub(super) static TABLE: &[Row] = &[
     passed("rt_sigreturn", OwnState),
     passed("ioctl", Devices)
         .on_socket_if(SOCKET_REQUESTS, Kernel::control_socket)
-        .on_disk_if(CLONE_REQUESTS, DiskCall::Control),
-    tracked("pread64", Kernel::read_without_waiting, PositionedReads).before_v4(PASSED),
+        .on_disk_if(CLONE_REQUESTS, DiskCall::Control)
+        .on_copy_if(FILE_SYSTEM_REQUESTS, Kernel::fill_sources),
+    tracked("pread64", Kernel::read_without_waiting, PositionedReads)
+        .before_v4(PASSED)
+        .on_copy(Kernel::read_placeholder),
     passed("pwrite64", Files).on_disk(DiskCall::Write),
-    emulated("readv", Kernel::read, Transfers).on_socket(Kernel::receive_from_socket),
+    emulated("readv", Kernel::read, Transfers)
+        .on_socket(Kernel::receive_from_socket)
+        .on_copy(Kernel::read_placeholder),
     emulated("writev", Kernel::write, Transfers)
         .on_socket(Kernel::send_to_socket)
         .on_disk(DiskCall::Write),
@@ -74,7 +82,9 @@ pub(super) static TABLE: &[Row] = &[
     emulated("alarm", Kernel::alarm, Virtual),
     emulated("setitimer", Kernel::itimer, CpuTimers),
     emulated("getpid", Kernel::getpid, Virtual),
-    emulated("sendfile", Kernel::splice, Splices).before_v4(UNSUPPORTED),
+    emulated("sendfile", Kernel::splice, Splices)
+        .before_v4(UNSUPPORTED)
+        .on_copy(Kernel::send_between_files),
     refused("socket", Errno::EACCES, NoNetwork).creates_socket(),
     refused("connect", Errno::EACCES, NoNetwork).on_socket(Kernel::connect),
     passed("accept", UnixSockets).on_socket(Kernel::accept),
@@ -116,7 +126,10 @@ pub(super) static TABLE: &[Row] = &[
     passed("getcwd", RealPaths).in_namespace(Always, Own(Kernel::getcwd)),
     passed("chdir", OwnDescriptors).paths(&[0]),
     passed("fchdir", OwnDescriptors),
-    passed("rename", Files).paths(&[0, 1]).on_disk(DiskCall::ByPath),
+    passed("rename", Files)
+        .paths(&[0, 1])
+        .on_disk(DiskCall::ByPath)
+        .on_copy(Kernel::fill_departing),
     passed("mkdir", Files).paths(&[0]).on_disk(DiskCall::ByPath),
     passed("rmdir", Files).paths(&[0]).on_disk(DiskCall::ByPath),
     passed("creat", UntrackedOpening).paths(&[0]).on_disk(DiskCall::ByPath),
@@ -301,8 +314,14 @@ pub(super) static TABLE: &[Row] = &[
     passed("futimesat", Attributes).paths(&[1]).private(Kernel::set_times),
     passed("newfstatat", Metadata).in_namespace(HAS_PATH, Paths(&[1])).private(Kernel::stat),
     passed("unlinkat", Files).paths(&[1]).on_disk(DiskCall::ByPath),
-    passed("renameat", Files).paths(&[1, 3]).on_disk(DiskCall::ByPath),
-    passed("linkat", Files).paths(&[1, 3]).on_disk(DiskCall::ByPath),
+    passed("renameat", Files)
+        .paths(&[1, 3])
+        .on_disk(DiskCall::ByPath)
+        .on_copy(Kernel::fill_departing),
+    passed("linkat", Files)
+        .paths(&[1, 3])
+        .on_disk(DiskCall::ByPath)
+        .on_copy(Kernel::fill_unnamed),
     passed("symlinkat", Files).paths(&[0, 2]).on_disk(DiskCall::ByPath),
     passed("readlinkat", RealPaths).paths(&[1]),
     passed("fchmodat", Attributes).paths(&[1]),
@@ -312,7 +331,9 @@ pub(super) static TABLE: &[Row] = &[
     passed("unshare", Administration),
     passed("set_robust_list", OwnState),
     tracked("get_robust_list", Kernel::with_real_id, TranslatedId).before_v4(PASSED),
-    emulated("splice", Kernel::splice, Splices).before_v4(UNSUPPORTED),
+    emulated("splice", Kernel::splice, Splices)
+        .before_v4(UNSUPPORTED)
+        .on_copy(Kernel::fill_sources),
     unsupported("tee"),
     passed("sync_file_range", Files).on_disk(DiskCall::Sync),
     unsupported("vmsplice"),
@@ -332,17 +353,19 @@ pub(super) static TABLE: &[Row] = &[
     tracked("dup3", Kernel::close, Descriptors),
     passed("pipe2", Pipes),
     passed("inotify_init1", Notifications),
-    tracked("preadv", Kernel::read_without_waiting, PositionedReads).before_v4(PASSED),
+    tracked("preadv", Kernel::read_without_waiting, PositionedReads)
+        .before_v4(PASSED)
+        .on_copy(Kernel::read_placeholder),
     passed("pwritev", Files).on_disk(DiskCall::Write),
     unsupported("rt_tgsigqueueinfo"),
     passed("perf_event_open", RealIds),
     emulated("recvmmsg", Kernel::refuse_batch, Batches)
         .before_v5(UNSUPPORTED)
         .on_socket(Kernel::receive_batch),
-    passed("fanotify_init", Notifications),
+    passed("fanotify_init", Notifications).on_copy(Kernel::refuse_untranslated),
     passed("fanotify_mark", Notifications),
     emulated("prlimit64", Kernel::prlimit, TranslatedId),
-    passed("name_to_handle_at", UntranslatedPaths),
+    passed("name_to_handle_at", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
     passed("open_by_handle_at", Administration),
     emulated("clock_adjtime", Kernel::adjtimex, ClockState).before_v4(FORBIDDEN),
     passed("syncfs", Files).on_disk(DiskCall::Sync),
@@ -357,17 +380,20 @@ pub(super) static TABLE: &[Row] = &[
     passed("finit_module", Administration),
     passed("sched_setattr", RealIds),
     tracked("sched_getattr", Kernel::with_real_id, TranslatedId).before_v4(PASSED),
-    passed("renameat2", Files).paths(&[1, 3]).on_disk(DiskCall::ByPath),
+    passed("renameat2", Files)
+        .paths(&[1, 3])
+        .on_disk(DiskCall::ByPath)
+        .on_copy(Kernel::fill_departing),
     passed("seccomp", OwnSettings),
     emulated("getrandom", Kernel::getrandom, Virtual),
     passed("memfd_create", OwnDescriptors),
     passed("kexec_file_load", Administration),
     passed("bpf", Administration),
-    tracked("execveat", Kernel::end_image, Images).paths(&[1]),
+    tracked("execveat", Kernel::end_image, Images).paths(&[1]).on_copy(Kernel::fill_unnamed),
     passed("userfaultfd", PageFaults),
     passed("membarrier", HostState),
     passed("mlock2", Inherited),
-    passed("copy_file_range", Files).on_disk(DiskCall::Write),
+    passed("copy_file_range", Files).on_disk(DiskCall::Write).on_copy(Kernel::fill_sources),
     unsupported("preadv2"),
     unsupported("pwritev2"),
     passed("pkey_mprotect", Memory).on_disk_if(MAKES_WRITABLE, DiskCall::Mapping),
@@ -382,7 +408,7 @@ pub(super) static TABLE: &[Row] = &[
     unsupported("io_uring_setup"),
     passed("io_uring_enter", NoContext),
     passed("io_uring_register", NoContext),
-    passed("open_tree", Administration),
+    passed("open_tree", Administration).on_copy(Kernel::refuse_untranslated),
     passed("move_mount", Administration),
     passed("fsopen", Administration),
     passed("fsconfig", Administration),
@@ -417,11 +443,11 @@ pub(super) static TABLE: &[Row] = &[
     passed("lsm_set_self_attr", HostState),
     passed("lsm_list_modules", HostState),
     passed("mseal", HostState),
-    passed("setxattrat", UntranslatedPaths),
-    passed("getxattrat", UntranslatedPaths),
-    passed("listxattrat", UntranslatedPaths),
-    passed("removexattrat", UntranslatedPaths),
-    passed("open_tree_attr", Administration),
-    passed("file_getattr", UntranslatedPaths),
-    passed("file_setattr", UntranslatedPaths),
+    passed("setxattrat", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
+    passed("getxattrat", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
+    passed("listxattrat", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
+    passed("removexattrat", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
+    passed("open_tree_attr", Administration).on_copy(Kernel::refuse_untranslated),
+    passed("file_getattr", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
+    passed("file_setattr", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
 ];

@@ -1,0 +1,32 @@
+//! What a machine remembers about the copies of the host's files that its programs hold.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use crate::identity::Identity;
+
+/// A copy that still depends on the host's file.
+///
+/// Such a copy has an *anchor*: a further hard link, which no program sees. The anchor keeps the
+/// copy's identity from being reused, and the tracer reaches the copy by it after any rename.
+#[derive(Clone, Debug)]
+pub(crate) struct Anchored {
+    /// The host's path from which the copy was made.
+    pub original: PathBuf,
+    pub original_identity: Identity,
+    /// Whether the copy is a *placeholder*, which has the length of the original but no contents.
+    pub is_placeholder: bool,
+    /// The number of the original's hard links that the copy does not have yet.
+    pub links_left: u64,
+}
+
+/// The state of a machine that copies each file of an overlay before a program holds it.
+#[derive(Debug, Default)]
+pub(crate) struct Copies {
+    /// The copied directories in which the host's entries still show, by the program's paths.
+    pub merged: BTreeSet<PathBuf>,
+    /// The anchored copies, by their identities.
+    pub anchored: BTreeMap<Identity, Anchored>,
+    /// The identity of each anchored copy, by that of its original.
+    pub by_original: BTreeMap<Identity, Identity>,
+}
