@@ -281,6 +281,10 @@ impl Kernel {
         let (child, children) = spawn(launch)?;
         let tracee = Tracee(children.group);
         let reserved = loader::take_over(tracee)?;
+        let private = devices.namespace.as_ref().and_then(|it| it.private.as_deref());
+        if let Some(private) = private.filter(|it| it.follows_links && launch.rules >= Rules::V6) {
+            private.hold_only_copies(tracee, &launch.folder.canonicalize()?)?;
+        }
         if inputs.is_some() {
             loader::install_marked_traps(tracee, syscalls::recorded::WATCHED.clone())?;
         }

@@ -210,6 +210,10 @@ impl Kernel {
             }
             signal => {
                 self.note_signal(id, signal);
+                // A write to a mapping of a file raises this signal if the disk is full.
+                if signal == libc::SIGBUS {
+                    self.note_full_tmpdir();
+                }
                 Next::Resume(self.deliver(tracee, process, signal)?)
             }
         })
