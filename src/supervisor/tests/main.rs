@@ -31,6 +31,8 @@ mod machines;
 #[cfg(supervised)]
 mod namespaces;
 #[cfg(supervised)]
+mod overlays;
+#[cfg(supervised)]
 mod preemptions;
 #[cfg(supervised)]
 #[path = "confine/profile.rs"]
