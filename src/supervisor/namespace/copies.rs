@@ -2,8 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::identity::Identity;
+
+/// The right to lock files outside the overlays, which one machine of this process has at a time.
+static OUTSIDE_LOCKS: Mutex<()> = Mutex::new(());
 
 /// A copy that still depends on the host's file.
 ///
@@ -29,4 +33,14 @@ pub(crate) struct Copies {
     pub anchored: BTreeMap<Identity, Anchored>,
     /// The identity of each anchored copy, by that of its original.
     pub by_original: BTreeMap<Identity, Identity>,
+    pub outside_locks: Option<MutexGuard<'static, ()>>,
+}
+
+impl Copies {
+    /// Waits until no other machine may lock a file outside its overlays. None may do so until this
+    /// machine is dropped.
+    pub fn claim_outside_locks(&mut self) {
+        let claim = || OUTSIDE_LOCKS.lock().unwrap_or_else(PoisonError::into_inner);
+        self.outside_locks.get_or_insert_with(claim);
+    }
 }

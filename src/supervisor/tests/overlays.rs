@@ -152,6 +152,24 @@ fn a_file_below_an_unsearchable_directory_keeps_its_contents() {
 }
 
 #[test]
+fn runs_side_by_side_share_no_lock_inside_or_outside_the_workspace() {
+    let workspace = Workspace::new();
+    let run = |file: &str, index: usize| {
+        let mut launch = shell(&format!("flock -n {file} sh -c 'ls; ls; ls; ls; ls'"));
+        launch.folder.clone_from(&workspace.path);
+        launch.rules = Rules::V6;
+        run_in_overlay(&launch, &workspace.scratch.join(&format!("private-{index}"))).failure
+    };
+    for (first, file) in [(0, "c"), (3, "../outside/c")] {
+        let failures = std::thread::scope(|scope| {
+            let runs = [0, 1, 2].map(|index| scope.spawn(move || run(file, first + index)));
+            runs.map(|run| run.join().unwrap())
+        });
+        assert_eq!(failures, [0; 3].map(|status| Some(Failure::Exited(status))), "{file}");
+    }
+}
+
+#[test]
 fn the_directory_above_a_workspace_stays_in_its_place() {
     let run = Workspace::new().run(shell("mv ../../3 ../../4"));
     assert_eq!(run.failure, Some(Failure::Exited(1)), "{}", run.stderr);

@@ -4,9 +4,9 @@
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::path_requests::{Named, WORKING_DIRECTORY, followed, path, real_path};
+use super::path_requests::{Named, WORKING_DIRECTORY, followed, path, real_file, real_path};
 use super::thread::Syscall;
 use crate::linux::arch::libc::*;
 use crate::point::CallKind;
@@ -48,7 +48,7 @@ pub(super) const FILE_SYSTEM_GROUPS: [i32; 4] = [0x5800, 0x6600, 0x7600, 0x9400]
 /// Like [`request`], but also for an `ioctl` that passes a setting to a file system.
 pub(super) fn any_request(call: &Syscall) -> Option<(Attribute, PathBuf)> {
     if call.number() != SYS_ioctl {
-        return request(call);
+        return resolved_request(call, real_file);
     }
     let [fd, number, ..] = call.arguments();
     // The two highest bits say that Linux reads the argument, and does not write it.
@@ -56,11 +56,19 @@ pub(super) fn any_request(call: &Syscall) -> Option<(Attribute, PathBuf)> {
     if !is_setting || !FILE_SYSTEM_GROUPS.contains(&(number as i32 & REQUEST_GROUP)) {
         return None;
     }
-    Some((Attribute::Flags, call.tracee.descriptor_path(fd as i32).canonicalize().ok()?))
+    Some((Attribute::Flags, real_file(&call.tracee.descriptor_path(fd as i32))?))
 }
 
 /// The attribute that `call` changes, and the real path of its file; `None` for any other call.
 pub(super) fn request(call: &Syscall) -> Option<(Attribute, PathBuf)> {
+    resolved_request(call, |path| path.canonicalize().ok())
+}
+
+/// The result of [`request`], if `resolve` gives the real path of the file that a path leads to.
+fn resolved_request(
+    call: &Syscall,
+    resolve: fn(&Path) -> Option<PathBuf>,
+) -> Option<(Attribute, PathBuf)> {
     use Attribute::{Extended, Mode, Owner, Times};
     const FOLLOWS: u64 = 0;
     const NO_FOLLOW: u64 = AT_SYMLINK_NOFOLLOW as u64;
@@ -86,9 +94,9 @@ pub(super) fn request(call: &Syscall) -> Option<(Attribute, PathBuf)> {
     };
     let (descriptor, address) = named;
     let real = if address == 0 || call.tracee.read_path(address).ok()?.is_empty() {
-        call.tracee.descriptor_path(descriptor as i32).canonicalize().ok()?
+        resolve(&call.tracee.descriptor_path(descriptor as i32))?
     } else if flags & NO_FOLLOW == 0 {
-        followed(call, path(call, named).ok()?).canonicalize().ok()?
+        resolve(&followed(call, path(call, named).ok()?))?
     } else {
         real_path(&path(call, named).ok()?)?
     };

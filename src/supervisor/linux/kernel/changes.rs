@@ -11,7 +11,7 @@ use nix::fcntl::OFlag;
 use super::descriptors::File;
 use super::disk::{DiskCall, written_file};
 use super::path_requests::{
-    LINKS_MAX, Named, Request, WORKING_DIRECTORY, followed, path, real_path, request,
+    LINKS_MAX, Named, Request, WORKING_DIRECTORY, followed, path, real_file, real_path, request,
 };
 use super::thread::Syscall;
 use super::{Kernel, attribute_requests};
@@ -96,10 +96,10 @@ fn alteration_of(call: &Syscall) -> Option<Change> {
     let path = match call.number() {
         SYS_link => real_path(&path(call, (WORKING_DIRECTORY, first)).ok()?)?,
         SYS_linkat if call.tracee.read_path(second).ok()?.is_empty() => {
-            call.tracee.descriptor_path(first as i32).canonicalize().ok()?
+            real_file(&call.tracee.descriptor_path(first as i32))?
         }
         SYS_linkat if flags as i32 & AT_SYMLINK_FOLLOW != 0 => {
-            followed(call, path(call, (first, second)).ok()?).canonicalize().ok()?
+            real_file(&followed(call, path(call, (first, second)).ok()?))?
         }
         SYS_linkat => real_path(&path(call, (first, second)).ok()?)?,
         _ => attribute_requests::any_request(call)?.1,

@@ -86,6 +86,7 @@ impl Kernel {
     /// Runs an `F_GETLK` or an `F_OFD_GETLK`, and gives the lock's owner its virtual id. An owner
     /// in another program has the id 0, as one in another container has.
     pub(super) fn query_lock(&mut self, call: &Syscall) -> Result<i64> {
+        self.isolate_lock(call);
         let (lock, shared) = (call.arguments()[2], self.process(call.process)?.image.shared);
         with_thread(call.tracee, shared, |it| it.call(libc::SYS_fcntl, &call.arguments()))?;
         let owner = lock + std::mem::offset_of!(libc::flock, l_pid) as u64;
@@ -108,6 +109,7 @@ impl Kernel {
 
     /// Handles `flock`, and the commands of `fcntl` that take or release a lock.
     pub(super) fn lock(&mut self, call: &mut Syscall) -> Result<Action> {
+        self.isolate_lock(call);
         let [fd, operation, range, ..] = call.arguments();
         let without_waiting = match (call.number(), operation as i32) {
             (libc::SYS_flock, kind @ (libc::LOCK_SH | libc::LOCK_EX)) => kind | libc::LOCK_NB,

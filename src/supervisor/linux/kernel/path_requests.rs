@@ -115,3 +115,13 @@ pub(super) fn followed(call: &Syscall, path: PathBuf) -> PathBuf {
 pub(super) fn real_path(path: &Path) -> Option<PathBuf> {
     Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }
+
+/// The real path of the file to which `path` leads. That is a symbolic link if `path` is the link
+/// in `/proc` for a descriptor of one.
+pub(super) fn real_file(path: &Path) -> Option<PathBuf> {
+    if path.metadata().ok()?.is_symlink() {
+        path.read_link().ok().filter(|real| real.is_symlink())
+    } else {
+        path.canonicalize().ok()
+    }
+}

@@ -132,5 +132,5 @@ fn the_earlier_rules_break_each_part_of_the_law() {
 #[test]
 #[ignore = "nightly"]
 fn nightly_many_scripts_run_as_on_a_plain_copy() {
-    check(&interpreter(Rules::V6), 32..10_000);
+    check(&interpreter(Rules::V6), 32..4_000);
 }

@@ -173,6 +173,9 @@ impl Script {
                 O::RDWR | O::CREATE | O::EXCL,
             ]),
         };
+        // The status of a link in `/proc` is Linux's own matter.
+        let is_in_proc = named.path.starts_with("/proc/self/fd");
+        let flags = if is_in_proc { flags - O::NOFOLLOW } else { flags };
         let file = rustix::fs::openat(self.start(&named)?, &named.path, flags, 0o644.into())?;
         self.descriptors[slot] = Some(file);
         Ok(String::new())
@@ -262,7 +265,7 @@ impl Script {
 
     fn stat(&mut self) -> Outcome {
         let named = self.named();
-        // The length of a link in `/proc` is Linux's own matter.
+        // The status of a link in `/proc` is Linux's own matter.
         let flags = match named.path.starts_with("/proc/self/fd") {
             true => AtFlags::empty(),
             false => self.choose(&[AtFlags::empty(), AtFlags::SYMLINK_NOFOLLOW]),

@@ -221,6 +221,10 @@ impl PrivateFiles {
     pub(super) fn prepare(&self, shown: &Path, purpose: Purpose) -> nix::Result<Option<PathBuf>> {
         let holds_overlay = |it: &PathBuf| it.starts_with(shown) && it != shown;
         if !self.is_overlaid(shown) || self.is_mounted(shown) {
+            // A rename may have taken a copy out of the overlay.
+            if let Some(file) = Identity::at(shown).filter(|_| purpose == Purpose::Watch) {
+                self.copy_links(file)?;
+            }
             // A rename would move the host's files.
             let is_busy = purpose == Purpose::Move && self.overlays.iter().any(holds_overlay);
             return if is_busy { Err(Errno::EBUSY) } else { Ok(None) };
@@ -229,7 +233,7 @@ impl PrivateFiles {
             Purpose::Inspect => return self.inspected(shown).map(Some),
             Purpose::Execute => return self.executable(shown).map(Some),
             Purpose::Hold | Purpose::Watch => {
-                // A loader looks for many missing files, and a replaced path would cost each a stop.
+                // A replaced path would cost a further stop.
                 if self.is_left_to_host(shown) && shown.symlink_metadata().is_err() {
                     return Ok(Some(shown.to_owned()));
                 }
@@ -242,7 +246,7 @@ impl PrivateFiles {
             Purpose::Change => self.fill_at(&own)?,
             Purpose::Watch => {
                 self.fill_at(&own)?;
-                copy_result(self.copy_links(&own))?;
+                Identity::at(&own).map_or(Ok(()), |copy| self.copy_links(copy))?;
                 self.complete(shown)?;
                 self.complete_protected(shown)?;
             }
@@ -386,10 +390,9 @@ impl PrivateFiles {
         Ok(())
     }
 
-    /// Copies the further hard links of the original of the private file `own`. A watch on that
-    /// file would otherwise notice when they are copied.
-    fn copy_links(&self, own: &Path) -> io::Result<()> {
-        let Some(copy) = Identity::at(own) else { return Ok(()) };
+    /// Copies the further hard links of the original of `copy`. A watch on that file would
+    /// otherwise notice when they are copied.
+    pub(super) fn copy_links(&self, copy: Identity) -> nix::Result<()> {
         let Some(anchored) = self.copies().anchored.get(&copy).cloned() else { return Ok(()) };
         // The search goes outwards, because the links of a file are usually near each other.
         let mut searched = anchored.original.as_path();
@@ -401,7 +404,7 @@ impl PrivateFiles {
                 }
                 let Ok(metadata) = path.symlink_metadata() else { continue };
                 if Identity::of(&metadata) == anchored.original_identity {
-                    self.copy_path(&path)?;
+                    copy_result(self.copy_path(&path))?;
                 } else if metadata.is_dir() && path != searched && self.is_stable(&path) {
                     unvisited.extend(host_paths(&path).unwrap_or_default());
                 }

@@ -1,7 +1,7 @@
 //! What a machine that holds only copies does with a system call, once its paths are translated.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
@@ -46,7 +46,8 @@ impl Kernel {
         let needs_owner = match attribute {
             Attribute::Mode(_) | Attribute::Flags => true,
             Attribute::Owner(ids) => ids.iter().any(|id| *id as u32 != u32::MAX),
-            Attribute::Times | Attribute::Extended => false,
+            Attribute::Times => real.metadata().is_ok_and(|it| it.permissions().readonly()),
+            Attribute::Extended => false,
         };
         if needs_owner && private.inodes.borrow().ownership(file).is_some() {
             return Err(Errno::EPERM);
@@ -117,6 +118,17 @@ impl Kernel {
             self.fill_descriptor(call, fd)?;
         }
         Ok(None)
+    }
+
+    /// Keeps other runs away from the lock that `call` takes or looks at. A file outside the
+    /// overlays has no copy, and its lock may guard other shared files, so such runs take turns.
+    pub(in crate::linux::kernel) fn isolate_lock(&self, call: &Syscall) {
+        let Some(private) = self.copying_files() else { return };
+        let real = call.tracee.descriptor_path(call.arguments()[0] as i32).read_link();
+        let is_outside = |real: PathBuf| !real.starts_with(&private.directory) && real.exists();
+        if real.is_ok_and(is_outside) {
+            private.copies().claim_outside_locks();
+        }
     }
 
     /// Refuses a call whose path is not translated, and so would reach the host's file. The error

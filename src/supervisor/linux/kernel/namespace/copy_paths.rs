@@ -28,13 +28,15 @@ fn errno_of(error: io::Error) -> Errno {
     Errno::try_from(error).unwrap_or(Errno::ENOENT)
 }
 
-/// Whether `call` follows a link that is the last name of the path in its argument `index`, where
+/// Whether `call` follows a link that is the last name of `path`, its argument `index`, where
 /// [`follows_last_link`](super::links::follows_last_link) does not say what Linux does.
-pub(super) fn corrected_following(call: &Syscall, index: usize) -> Option<bool> {
+pub(super) fn corrected_following(call: &Syscall, index: usize, path: &Path) -> Option<bool> {
+    let has_slash = path.as_os_str().as_encoded_bytes().ends_with(b"/");
     let flags = call.arguments()[index + 1] as i32;
     match call.number() {
         SYS_chroot => Some(true),
         SYS_linkat if index == 3 => Some(false),
+        SYS_open | SYS_openat if flags & O_CREAT != 0 && has_slash => Some(false),
         // `O_EXCL` means nothing without `O_CREAT`.
         SYS_open | SYS_openat if flags & (O_CREAT | O_NOFOLLOW) == 0 => Some(true),
         _ => None,
@@ -106,7 +108,11 @@ impl Kernel {
         if has_name && call.number() != SYS_execve {
             return Ok(Some(self.shown_path(&real)).filter(|shown| private.is_overlaid(shown)));
         }
-        private.fill(file).map(|()| None)
+        private.fill(file)?;
+        if call.number() == SYS_inotify_add_watch {
+            private.copy_links(file)?;
+        }
+        Ok(None)
     }
 
     /// Goes on at the parent of the directory that `lookup` has reached.

@@ -121,7 +121,7 @@ impl Kernel {
             return Ok(real.filter(|real| real != path));
         }
         let access = access_of(call, index)?;
-        let corrected = self.copying_files().and_then(|_| corrected_following(call, index));
+        let corrected = self.copying_files().and_then(|_| corrected_following(call, index, path));
         let follows_last = corrected.unwrap_or_else(|| follows_last_link(call, path, access));
         self.translate_following(call, start_of(call, index), path, access, follows_last)
     }
