@@ -15,9 +15,11 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
-pub(crate) use copies::{Anchored, Copies};
-pub(crate) use inodes::{Inodes, Ownership, Times};
+pub(crate) use copies::Copies;
+pub(crate) use inodes::{Inodes, Times};
 pub use stored_times::{backdate_directory, times_in_directory};
+#[cfg(supervised)]
+pub(crate) use {copies::Anchored, inodes::Ownership};
 
 use seedbed_support::small::{SmallSet, by_insertion};
 

@@ -103,16 +103,15 @@ impl Kernel {
     ) -> Result<Option<PathBuf>> {
         let (Ok(real), Ok(metadata)) = (link.read_link(), link.metadata()) else { return Ok(None) };
         let file = Identity::of(&metadata);
+        if call.number() == SYS_inotify_add_watch {
+            private.copy_links(file)?;
+        }
         let has_name = Identity::at(&real) == Some(file) && !metadata.is_symlink();
         // A process keeps its executable, whatever has become of that file's name.
         if has_name && call.number() != SYS_execve {
             return Ok(Some(self.shown_path(&real)).filter(|shown| private.is_overlaid(shown)));
         }
-        private.fill(file)?;
-        if call.number() == SYS_inotify_add_watch {
-            private.copy_links(file)?;
-        }
-        Ok(None)
+        private.fill(file).map(|()| None)
     }
 
     /// Goes on at the parent of the directory that `lookup` has reached.
@@ -201,7 +200,8 @@ impl Kernel {
         }
         self.finish_lookup(private, call, &mut lookup, follows_last)?;
         // A replaced path would cost a further stop.
-        Ok((lookup.is_translated || access != Access::Read).then_some(lookup.reached))
+        let is_plain = access == Access::Read && call.number() != SYS_inotify_add_watch;
+        Ok((lookup.is_translated || !is_plain).then_some(lookup.reached))
     }
 
     /// Makes the copies that `call` needs for this `access` to `shown`, a path without links, and

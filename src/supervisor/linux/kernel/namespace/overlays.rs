@@ -126,6 +126,7 @@ impl PrivateFiles {
     pub(super) fn host_entries(&self, shown: &Path) -> Vec<OsString> {
         let is_shared =
             self.is_overlaid(shown) && shown != Path::new(TMP) && !self.is_mounted(shown);
+        let is_shared = is_shared && (!self.has_copies() || self.copies().merged.contains(shown));
         let list = || shown.read_dir().of_tracer_if("listing a directory", is_exhaustion);
         let entries = is_shared.then(list).into_iter().flatten().flatten().flatten();
         entries.filter(|it| self.shows_host_entry(&it.path())).map(|it| it.file_name()).collect()
