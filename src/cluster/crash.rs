@@ -71,6 +71,7 @@ pub struct CrashTest {
     command: Main,
     check: Main,
     harshest: Fault,
+    has_one_file_system: bool,
     /// Whether writes and syncs fail, if the test says so.
     has_disk_errors: Option<bool>,
     recoveries: usize,
@@ -99,6 +100,7 @@ impl CrashTest {
             command: Box::new(|_| command(Promises).report()),
             check: Box::new(move |_| check(promises()).report()),
             harshest: Fault::PowerLoss,
+            has_one_file_system: false,
             has_disk_errors: None,
             recoveries: 0,
             fails_fast: false,
@@ -125,6 +127,12 @@ impl CrashTest {
     #[deprecated = "use `file_system(FileSystem::Posix)`"]
     pub fn posix_file_system(self) -> CrashTest {
         self.file_system(FileSystem::Posix)
+    }
+
+    /// Puts `/tmp` on the file system of the working folder. By default it is another one, with a
+    /// journal of its own, and a rename or a hard link between the two fails with `EXDEV`.
+    pub fn one_file_system(self) -> CrashTest {
+        CrashTest { has_one_file_system: true, ..self }
     }
 
     /// Tries only crashes, after which all that was written survives.
@@ -212,6 +220,7 @@ impl CrashTest {
                 .collect(),
             has_closures: true,
             harshest: self.harshest,
+            has_one_file_system: self.has_one_file_system,
             has_disk_errors: self.has_disk_errors.unwrap_or(self.harshest != Fault::Crash),
             recoveries: self.recoveries,
             points_max: self.points_max,

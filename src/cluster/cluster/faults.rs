@@ -116,6 +116,13 @@ impl<O: Object> Cluster<O> {
         self.file_system(FileSystem::Posix)
     }
 
+    /// Puts each node's `/tmp` on the file system of its working folder. By default it is another
+    /// one, with a journal of its own, and a rename or a hard link between the two fails with
+    /// `EXDEV`.
+    pub fn one_file_system(self) -> Self {
+        self.with(|it| it.file.one_file_system = true)
+    }
+
     /// Sets whether nodes see two processors, and threads are preempted, as they are by default.
     /// Without that, a test is faster and finds few races.
     pub fn preemptions(self, is_on: bool) -> Self {

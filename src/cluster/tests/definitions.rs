@@ -58,6 +58,7 @@ fn everything() -> Cluster {
         .may_stay_down(2)
         .crash_stop("i")
         .file_system(FileSystem::Posix)
+        .one_file_system()
         .preemptions(true)
         .starvation(8 * SECOND)
         .duration(9 * SECOND)

@@ -44,6 +44,10 @@ pub struct CrashOptions {
     /// What a power loss may undo. `posix` also tries all that `journaled` does
     #[arg(long, value_enum, value_name = "MODEL", default_value = "posix")]
     file_system: FileSystem,
+    /// Puts `/tmp` on the file system of the folder. By default it is another one, with a journal
+    /// of its own, and a rename or a hard link between the two fails with `EXDEV`
+    #[arg(long)]
+    one_file_system: bool,
     /// Tries only crashes
     #[arg(long, conflicts_with = "file_system")]
     no_power_loss: bool,
@@ -132,6 +136,7 @@ impl CrashOptions {
                 FileSystem::Journaled => Fault::PowerLoss,
                 FileSystem::Posix => Fault::PosixPowerLoss,
             },
+            has_one_file_system: self.one_file_system,
             has_disk_errors: self.disk_errors || !(self.no_disk_errors || self.no_power_loss),
             recoveries: self.crash_recovery.map_or(0, |count| count.unwrap_or(RECOVERIES)),
             points_max: self.points,
@@ -147,6 +152,7 @@ impl CrashOptions {
             Some(format!("{} crash --recheck {}", output::own_name(), output::quoted_path(state))),
             (self.folder != Path::new("."))
                 .then(|| format!("--folder {}", output::quoted_path(&self.folder))),
+            self.one_file_system.then(|| "--one-file-system".to_owned()),
             (self.seed != 0).then(|| format!("--seed {}", self.seed)),
             (size(MEMORY) != Ok(self.memory)).then(|| format!("--memory {}K", self.memory >> 10)),
             (self.cpu_limit != Limits::default().cpu_max)

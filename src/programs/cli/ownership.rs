@@ -101,6 +101,7 @@ impl Claim for servers::Test {
         let (cluster, mut all) = (&self.cluster, common_conditions(self.settings()));
         all.extend(cluster.model.iter().map(|model| format!("--set model={model}")));
         all.extend(cluster.has_preemptions.then(|| "--set preemptions=true".to_owned()));
+        all.extend(cluster.has_one_file_system.then(|| "--set one-file-system=true".to_owned()));
         if self.settings().loses_writes() {
             all.push(format!("--set file-system={}", name_of(&cluster.file_system)));
         }

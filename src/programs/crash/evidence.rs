@@ -56,7 +56,7 @@ fn crossing(way: &Uncovered) -> Option<String> {
     let Uncovered::CrossesBorder(path) = way else { return None };
     Some(format!(
         "{} is moved or linked into or out of the folder, so faults miss its data and earlier \
-         writes: copy the file, or keep both paths in the folder or in /tmp",
+         writes: copy the file, or keep both paths in the folder",
         path.display()
     ))
 }

@@ -100,10 +100,13 @@ impl<'a> Machine<'a> {
         let mut copy = Mount::new(shown_folder(test), folder);
         copy.hides_original = test.folder.is_some();
         let mounts = vec![copy, Mount::new("/dev/shm", memory)];
-        let namespace = created
+        let mut namespace = created
             .and_then(|()| Namespace::new("localhost", mounts).with_private_files(root))
             .map_err(|error| format!("the files of a command can't be prepared: {error}"))?
             .with_stored_times(&[FOLDER, TMP].map(|name| root.join(name)));
+        if !test.has_one_file_system {
+            namespace = namespace.with_separate_tmp();
+        }
         Ok(Machine { test, supervisor_failure, tracer, root, namespace })
     }
 
@@ -126,7 +129,7 @@ impl<'a> Machine<'a> {
         launch.environment.extend(test.environment.clone());
         launch.environment.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
         launch.environment.extend(command.environment.clone());
-        (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V5);
+        (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V6);
         (launch.memory_max, launch.cpu_max) = (
             test.limits.memory_max,
             test.limits.of_step(matches!(role, Role::Setup | Role::Command)),

@@ -95,6 +95,8 @@ pub struct Test {
     pub has_closures: bool,
     /// The harshest kind of fault that is tried.
     pub harshest: Fault,
+    /// Whether `/tmp` is on the file system of the folder, and not on one of its own.
+    pub has_one_file_system: bool,
     /// Whether each write and sync of the command fails in a run of its own.
     pub has_disk_errors: bool,
     /// The number of states in which the check is crashed, and then run again.

@@ -97,8 +97,10 @@ pub fn uncopied(error: io::Error) -> String {
 }
 
 /// The disk of the machine in `root`. It is journaled unless the `fault` needs POSIX.
-fn disk_of(root: &Path, fault: Fault) -> Result<Disk, String> {
-    let disk = Disk::new(&root.join(FOLDER)).and_then(|it| it.with_directory(&root.join(TMP)));
+fn disk_of(test: &Test, root: &Path, fault: Fault) -> Result<Disk, String> {
+    let with_tmp =
+        if test.has_one_file_system { Disk::with_directory } else { Disk::with_separate_tmp };
+    let disk = Disk::new(&root.join(FOLDER)).and_then(|it| with_tmp(it, &root.join(TMP)));
     let disk = disk.map_err(uncopied)?.with_mapped_pages().with_sector_writeback();
     let disk = disk.with_total_sync_failures();
     // What is beside the folder is in memory, such as `/dev/shm`.
@@ -167,7 +169,7 @@ impl Workload<'_> {
         };
         let root = self.new_root();
         copy_directory(start, &root, &[]).map_err(uncopied)?;
-        let (disk, log) = (&disk_of(&root, fault)?, Rc::new(CallLog::new(injection)));
+        let (disk, log) = (&disk_of(self.test, &root, fault)?, Rc::new(CallLog::new(injection)));
         let outside = OutsideFiles::new(&root);
         let mut devices = Devices { disk: Some(disk.clone()), ..Devices::default() };
         devices.observer = Some(log.clone());

@@ -75,6 +75,8 @@ pub struct Cluster {
     /// The messages of the assertions that must each hold in some run.
     pub required_assertions: Vec<String>,
     pub file_system: FileSystem,
+    /// Whether a node's `/tmp` is on the file system of its folder, and not on one of its own.
+    pub has_one_file_system: bool,
     /// All nodes: first the servers, then the clients, and then the machines of the tasks.
     pub nodes: Vec<Node>,
     pub tasks: Tasks,
@@ -276,6 +278,7 @@ impl Cluster {
             latencies: file.latencies.clone(),
             required_assertions: file.required_assertions.clone(),
             file_system: file.file_system,
+            has_one_file_system: file.one_file_system,
             may_stay_unavailable: file.may_stay_unavailable,
             each_takes_writes: file.each_takes_writes,
             may_stay_down: file.may_stay_down.map_or(0, usize::from),

@@ -52,6 +52,9 @@ pub struct File {
     pub required_assertions: Vec<String>,
     #[serde(default)]
     pub file_system: FileSystem,
+    /// Whether a node's `/tmp` is on the file system of its folder, and not on one of its own.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub one_file_system: bool,
     /// Defaults for the options of `test`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub options: BTreeMap<String, Value>,

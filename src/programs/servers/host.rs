@@ -133,6 +133,7 @@ impl Commands {
             Revision::First => Rules::V3,
             Revision::Recovery | Revision::Writeback => Rules::V4,
             Revision::TimeSlices | Revision::LongFaults => Rules::V5,
+            Revision::SeparateTmp => Rules::V6,
         };
         launch
     }
@@ -182,6 +183,11 @@ fn set_usual_modes(path: &Path) -> io::Result<()> {
     path.read_dir().into_iter().flatten().try_for_each(|entry| set_usual_modes(&entry?.path()))
 }
 
+/// Whether the `/tmp` of each node is another file system than its folder.
+pub fn has_separate_tmp(cluster: &Cluster, revision: Revision) -> bool {
+    revision >= Revision::SeparateTmp && !cluster.has_one_file_system
+}
+
 /// Creates the folder of a node within the folder `run`, from what its setup has `prepared` if it
 /// has one. Returns the folder's path, and the namespace that the node sees.
 pub fn prepare(
@@ -226,7 +232,10 @@ pub fn prepare(
     if let Some(prepared) = prepared {
         copy_folder(&own_folder(prepared, node), &folder, [prepared, run])?;
     }
-    let namespace = Namespace::new(&node.name, mounts);
+    let mut namespace = Namespace::new(&node.name, mounts);
+    if has_separate_tmp(cluster, revision) {
+        namespace = namespace.with_separate_tmp();
+    }
     Ok((folder, if is_private { namespace.with_private_files(&root)? } else { namespace }))
 }
 

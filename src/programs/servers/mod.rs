@@ -206,7 +206,7 @@ impl test::Test for Test {
         let mut commands = Commands::find(&self.cluster)?;
         seedbed_supervisor::availability()
             .map_err(|why| format!("no cluster can run here: {why}"))?;
-        commands.prepared = setup::run_all(&self.cluster, &commands, self.limits)?;
+        commands.prepared = setup::run_all(&self.cluster, &commands, self.limits, self.revision)?;
         Ok(commands)
     }
 

@@ -7,11 +7,12 @@ use super::targets;
 use crate::harness::points::SPARED_POINTS;
 
 /// The top-level keys of a cluster file that `--set` may change.
-const KEYS: [&str; 7] = [
+const KEYS: [&str; 8] = [
     "date",
     "file-system",
     "may-stay-unavailable",
     "model",
+    "one-file-system",
     "operations",
     "preemptions",
     "recovery",
@@ -54,6 +55,9 @@ pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
             file.may_stay_unavailable = value.parse().map_err(|_| takes("`true` or `false`"))?;
         }
         "model" => file.model = Some(value.to_owned()),
+        "one-file-system" => {
+            file.one_file_system = value.parse().map_err(|_| takes("`true` or `false`"))?;
+        }
         "operations" => file.operations = Some(items(value)),
         "preemptions" => {
             file.preemptions = value.parse().map_err(|_| takes("`true` or `false`"))?

@@ -25,8 +25,11 @@ pub enum Revision {
     /// without a final phase, and a run is vacuous if a client gives up because a fault's commands
     /// outlast the load.
     LongFaults,
+    /// A node's `/tmp` is another file system than its folder, unless the cluster says otherwise.
+    /// Sockets have the buffers, the timeouts and the options of Linux.
+    SeparateTmp,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::LongFaults;
+    pub const LATEST: Revision = Revision::SeparateTmp;
 }

@@ -27,22 +27,25 @@ const PATIENCE: Patience = Patience { seconds: 600, steps: u64::MAX };
 /// The nanoseconds by which the wall clock of a setup is ahead.
 const CLOCK_OFFSET: i64 = -2 * 86_400 * 1_000_000_000;
 
-/// Runs the setups of all nodes; `None` if no node has one.
+/// Runs the setups of all nodes for a test of this `revision`; `None` if no node has one.
 pub fn run_all(
     cluster: &Cluster,
     commands: &Commands,
     limits: Limits,
+    revision: Revision,
 ) -> Result<Option<Prepared>, String> {
     if cluster.nodes.iter().all(|node| node.setup.is_none()) {
         return Ok(None);
     }
+    // All earlier revisions share the rules of their setups.
+    let revision = revision.max(Revision::LongFaults);
     let folder = scratch::folder().map_err(|error| format!("no setup can run: {error}"))?;
     let (inputs, outside_writes, supervisor_failure) = Default::default();
     let mut prepared = Prepared { folder, inputs, outside_writes, supervisor_failure };
     let folder = prepared.folder.path();
     let run_each = |tracer: &Tracer| {
         let outside = OutsideFiles::new(folder);
-        let setup = Setup { cluster, commands, limits, tracer, folder, outside };
+        let setup = Setup { cluster, commands, limits, revision, tracer, folder, outside };
         for (index, node) in cluster.nodes.iter().enumerate() {
             let Some(program) = &node.setup else { continue };
             let sentence = |rest| format!("the setup of {} {rest}", node.name);
@@ -68,6 +71,7 @@ struct Setup<'a> {
     cluster: &'a Cluster,
     commands: &'a Commands,
     limits: Limits,
+    revision: Revision,
     tracer: &'a Tracer,
     folder: &'a Path,
     outside: OutsideFiles,
@@ -85,10 +89,10 @@ impl Setup<'_> {
         let (node, cannot_start) =
             (&self.cluster.nodes[index], |error| format!("can't be started: {error}"));
         let (folder, namespace) =
-            host::prepare(self.cluster, node, (self.folder, None), Revision::LATEST)
+            host::prepare(self.cluster, node, (self.folder, None), self.revision)
                 .map_err(cannot_start)?;
         let mut launch =
-            self.commands.launch(self.cluster, (index, program), &folder, Revision::LATEST);
+            self.commands.launch(self.cluster, (index, program), &folder, self.revision);
         launch.seed = digest_of(&("setup", index as u64));
         (launch.memory_max, launch.cpu_max) = (self.limits.memory_max, self.limits.of_step(true));
         let interface = Interface::new(node.address, launch.seed);

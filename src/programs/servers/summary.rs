@@ -159,6 +159,10 @@ pub struct Statistics {
     /// The number of runs that have checked the recovery. Those of an older shard have not.
     #[serde(default)]
     runs_with_recovery: u64,
+    /// The number of runs in which the cluster has decided whether `/tmp` is another file system.
+    /// In those of an older shard, it never was.
+    #[serde(default)]
+    runs_with_tmp_setting: u64,
 }
 
 impl Statistics {
@@ -217,6 +221,7 @@ impl totals::Statistics for Statistics {
             add(self.custom_faults.entry(name).or_default(), runs);
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
+        add(&mut self.runs_with_tmp_setting, next.runs_with_tmp_setting);
         add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
         add(&mut self.scripted, next.scripted);
@@ -297,6 +302,7 @@ impl Summarize for Test {
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
             scripted: run.scripted.len() as u64,
             runs_with_recovery: 1,
+            runs_with_tmp_setting: 1,
             runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),
             ..Statistics::default()
         };
@@ -405,6 +411,14 @@ impl Summarize for Test {
              those shards again",
             counted(old, "run")
         );
+        // The runs that `warning` names are not named twice.
+        let Statistics { runs_with_recovery, runs_with_tmp_setting, .. } = totals.statistics;
+        let stale = runs_with_recovery.saturating_sub(runs_with_tmp_setting);
+        let of_tmp = format!(
+            "an earlier seedbed has made {} with `/tmp` on the file system of each node's folder: \
+             run those shards again",
+            counted(stale, "run")
+        );
         let left =
             totals.statistics.left.notes(|name| format!("{name} has exited early, or has failed"));
         let unflushed = totals.statistics.unflushed.notes(|name| {
@@ -416,7 +430,11 @@ impl Summarize for Test {
         let partial =
             "the coverage run has not followed all code, so only a part has preemption points";
         let is_partial = totals.statistics.is_coverage_partial && totals.ending.is_none();
-        let own = [(old > 0).then_some(warning), is_partial.then(|| partial.to_owned())];
+        let own = [
+            (old > 0).then_some(warning),
+            (stale > 0).then_some(of_tmp),
+            is_partial.then(|| partial.to_owned()),
+        ];
         let unstopped = totals
             .statistics
             .unstopped

@@ -233,7 +233,7 @@ fn a_crash_falls_before_a_change_of_an_owner_or_an_extended_attribute() {
 
 fn only_a_sync_of_the_folders_file_system_counts() {
     let folder = folder();
-    for (path, status) in [(".", 0), ("/tmp", 0), ("/", 0), ("/dev/shm", 1), ("/proc", 1)] {
+    for (path, status) in [(".", 0), ("/tmp", 1), ("/", 0), ("/dev/shm", 1), ("/proc", 1)] {
         let script = format!("echo new > n; sync -f {path}; mv n config; sync -f {path}; echo a");
         folder.expect(&crash("", &format!("sh -ec '{script}'")), status, "");
     }

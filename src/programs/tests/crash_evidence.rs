@@ -104,7 +104,7 @@ fn a_file_that_crosses_the_border_of_the_folder_is_incomplete() {
         let command =
             format!("sh -ec 'out=$0; {script}; sync .; echo a' {}", home.path().display());
         // A rename needs the copy of the folder on the same file system.
-        let mut test = folder.command(&crash("--no-disk-errors", &command));
+        let mut test = folder.command(&crash("--no-disk-errors --one-file-system", &command));
         let output = test.env("TMPDIR", home.path()).output().unwrap();
         assert_eq!(output.status.code(), Some(status), "{script}: {output:?}");
         let has_remedy = String::from_utf8_lossy(&output.stdout).contains("keep both paths in");

@@ -42,6 +42,7 @@ mod racy_node;
 mod recovery;
 mod refinement;
 mod regressions;
+mod separate_tmp;
 #[cfg(target_os = "linux")]
 mod server_nodes;
 mod servers;
@@ -106,6 +107,7 @@ fn main() -> ExitCode {
         recovery::all,
         refinement::all,
         regressions::all,
+        separate_tmp::all,
         servers::all,
         skips::all,
         steps::all,

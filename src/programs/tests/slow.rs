@@ -93,6 +93,9 @@ const SLOW: &[&str] = &[
     "a_kept_trace_follows_its_cluster_file",
     "a_kept_trace_is_replayed_or_the_report_says_why_not",
     "narrower_faults_skip_only_the_traces_that_they_exclude",
+    // separate_tmp.rs
+    "a_sync_in_the_tmp_of_a_node_commits_nothing_of_its_folder",
+    "each_file_system_has_its_own_journal",
     // skips.rs
     "a_fault_that_never_happens_is_vacuous",
     "a_node_that_stops_answering_one_type_of_request_fails",

@@ -10,6 +10,7 @@ use std::rc::{Rc, Weak};
 
 use nix::libc;
 
+use super::file_system::FileSystem;
 pub(crate) use crate::identity::Identity;
 
 /// A path in `/proc` that leads to `descriptor` in the tracer thread, which has its own table of
@@ -26,6 +27,8 @@ pub(super) struct Inode {
     handle: File,
     pub identity: Identity,
     pub is_directory: bool,
+    /// The file system of the machine that has the file. Only [`Inodes::share`] finds that out.
+    pub file_system: FileSystem,
 }
 
 impl Inode {
@@ -41,7 +44,12 @@ impl Inode {
     fn with_flags(path: &Path, flags: i32) -> io::Result<Self> {
         let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
         let metadata = handle.metadata()?;
-        Ok(Self { handle, identity: Identity::of(&metadata), is_directory: metadata.is_dir() })
+        Ok(Self {
+            handle,
+            identity: Identity::of(&metadata),
+            is_directory: metadata.is_dir(),
+            file_system: FileSystem::Root,
+        })
     }
 
     pub fn path(&self) -> PathBuf {
@@ -78,25 +86,38 @@ impl Inode {
 
 /// A table of the `Inode` handles that are in use, with one for each file.
 #[derive(Default)]
-pub(super) struct Inodes(BTreeMap<Identity, Weak<Inode>>);
+pub(super) struct Inodes {
+    handles: BTreeMap<Identity, Weak<Inode>>,
+    /// The real path of the machine's `/tmp`, if that is a separate file system.
+    pub separate_tmp: Option<PathBuf>,
+}
 
 impl Inodes {
     pub fn get(&self, identity: Identity) -> Option<Rc<Inode>> {
-        self.0.get(&identity)?.upgrade()
+        self.handles.get(&identity)?.upgrade()
     }
 
     pub fn share(&mut self, inode: Inode) -> Rc<Inode> {
         self.get(inode.identity).unwrap_or_else(|| {
-            let inode = Rc::new(inode);
-            self.0.insert(inode.identity, Rc::downgrade(&inode));
+            let inode = Rc::new(Inode { file_system: self.file_system_of(&inode), ..inode });
+            self.handles.insert(inode.identity, Rc::downgrade(&inode));
             inode
         })
     }
 
-    pub fn are_more_than(&mut self, most: usize) -> bool {
-        if self.0.len() > most {
-            self.0.retain(|_, inode| inode.strong_count() > 0);
+    fn file_system_of(&self, inode: &Inode) -> FileSystem {
+        let has_file = |tmp| fs::read_link(inode.path()).is_ok_and(|real| real.starts_with(tmp));
+        if self.separate_tmp.as_ref().is_some_and(has_file) {
+            FileSystem::Tmp
+        } else {
+            FileSystem::Root
         }
-        self.0.len() > most
+    }
+
+    pub fn are_more_than(&mut self, most: usize) -> bool {
+        if self.handles.len() > most {
+            self.handles.retain(|_, inode| inode.strong_count() > 0);
+        }
+        self.handles.len() > most
     }
 }

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use seedbed_support::small::{SmallMap, SmallSet};
 
 use super::contents::{Edit, Undo};
+use super::file_system::FileSystem;
 use super::inode::{Identity, Inode, Inodes};
 use super::names::{DirectoryOperation, Place};
 use super::outcome::{self, PAGE};
@@ -38,6 +39,8 @@ pub(crate) enum Scope {
     LastWrite(Identity),
     /// The pages of this file that overlap the bytes `start..end`, and the changes of its length.
     Pages { file: Identity, start: u64, end: u64 },
+    /// All operations on one file system of the disk.
+    FileSystem(FileSystem),
     /// All operations on the disk.
     All,
 }
@@ -50,7 +53,16 @@ impl Scope {
             | Scope::Data(file)
             | Scope::LastWrite(file)
             | Scope::Pages { file, .. } => Some(file),
-            Scope::All => None,
+            Scope::FileSystem(_) | Scope::All => None,
+        }
+    }
+
+    /// Whether this scope has all operations on `file_system`.
+    pub(super) fn includes(self, file_system: FileSystem) -> bool {
+        match self {
+            Scope::FileSystem(own) => own == file_system,
+            Scope::All => true,
+            _ => false,
         }
     }
 
@@ -58,7 +70,7 @@ impl Scope {
     fn covers(self, entry: &Entry<Undo>, next: Serial) -> bool {
         match (self, &entry.operation.edit) {
             _ if entry.serial >= next => false,
-            (Scope::File(_) | Scope::Data(_) | Scope::All, _)
+            (Scope::File(_) | Scope::Data(_) | Scope::FileSystem(_) | Scope::All, _)
             | (_, Edit::SetLength(_) | Edit::Extend(_)) => true,
             (Scope::LastWrite(_), _) => entry.serial + 1 == next,
             (Scope::Pages { start, end, .. }, Edit::Write(bytes) | Edit::Zero(bytes)) => {
@@ -142,9 +154,11 @@ impl Log {
         self.next
     }
 
-    /// The files with unsynced edits, in the order of their oldest ones.
-    pub fn edited_files(&self) -> impl Iterator<Item = Identity> {
-        let files = self.files.iter().map(|(identity, file)| (file.edits[0].serial, *identity));
+    /// The files with unsynced edits on the file systems that `scope` includes, in the order of
+    /// their oldest edits.
+    pub fn edited_files(&self, scope: Scope) -> impl Iterator<Item = Identity> + use<> {
+        let files = self.files.iter().filter(|(_, file)| scope.includes(file.inode.file_system));
+        let files = files.map(|(identity, file)| (file.edits[0].serial, *identity));
         SmallMap::from_iter(files).into_values()
     }
 
@@ -170,7 +184,9 @@ impl Log {
     pub fn add_directory_operation(&mut self, change: DirectoryOperation, origin: Origin) {
         // If an earlier reparenting were lost, two directories could end up in each other.
         if change.reparents_directory() && self.model != Model::Ext4 {
-            self.sync_directory_operations(self.next, DirectoryOperation::reparents_directory);
+            self.sync_directory_operations(self.next, |earlier| {
+                earlier.reparents_directory() && earlier.file_system() == change.file_system()
+            });
         }
         let entry = self.entry(change, origin);
         self.directory_operations.push_back(entry);
@@ -208,10 +224,15 @@ impl Log {
     /// Makes the operations durable that are in `scope` and have serial numbers below `end`.
     pub fn sync(&mut self, scope: Scope, end: Serial) {
         let Some(identity) = scope.file() else {
-            for identity in Vec::from_iter(self.files.keys().copied()) {
+            for identity in self.edited_files(scope) {
                 self.sync_edits(identity, end, |_| true);
             }
-            return self.sync_directory_operations(end, |_| true);
+            if self.model == Model::Ext4 {
+                return self.directory_operations.retain(|entry| {
+                    entry.serial >= end || !scope.includes(entry.operation.file_system())
+                });
+            }
+            return self.sync_directory_operations(end, |it| scope.includes(it.file_system()));
         };
         if self.model == Model::Ext4 {
             self.commit_for(identity, scope, end);
@@ -227,8 +248,9 @@ impl Log {
         }
     }
 
-    /// Commits the journal up to the last change of metadata that the sync of a `file` needs.
+    /// Commits the journal of a `file` up to the last change of metadata that its sync needs.
     fn commit_for(&mut self, file: Identity, scope: Scope, end: Serial) {
+        let Some(journal) = self.inodes.get(file).map(|inode| inode.file_system) else { return };
         let names = self.directory_operations.iter().filter(|entry| {
             let change = &entry.operation;
             let is_needed = change.creates_file || matches!(scope, Scope::File(_));
@@ -242,8 +264,9 @@ impl Log {
         });
         let serials = names.map(|it| it.serial).chain(lengths.map(|it| it.serial));
         let Some(last) = serials.filter(|serial| *serial < end).max() else { return };
-        self.directory_operations.retain(|entry| entry.serial > last);
-        for file in Vec::from_iter(self.files.keys().copied()) {
+        self.directory_operations
+            .retain(|entry| entry.serial > last || entry.operation.file_system() != journal);
+        for file in self.edited_files(Scope::FileSystem(journal)) {
             self.sync_edits(file, last + 1, |entry| entry.operation.edit.is_metadata());
         }
     }

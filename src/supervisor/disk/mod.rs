@@ -16,6 +16,8 @@
 mod contents;
 #[cfg(supervised)]
 mod copy;
+#[cfg(supervised)]
+mod file_system;
 mod image;
 #[cfg(supervised)]
 mod inode;
@@ -50,8 +52,8 @@ use unsupported::Recorder;
 pub use unsupported::{copy_directory, copy_with_targets, digest_of_directory, set_modified};
 #[cfg(supervised)]
 pub(crate) use {
-    contents::Edit, copy::entries_below, inode::Identity, inode::path_of, log::Scope,
-    outcome::PAGE, recorder::Recorder,
+    contents::Edit, copy::entries_below, file_system::FileSystem, inode::Identity, inode::path_of,
+    log::Scope, outcome::PAGE, recorder::Recorder,
 };
 
 /// A node's simulated disk: a directory, and a log of its unsynced operations. Clones share both.
@@ -109,9 +111,18 @@ impl Disk {
         self
     }
 
-    /// Puts a further directory on the disk. It must be on the file system of the first one.
+    /// Puts a further directory on the disk. On the host, it must be on the file system of the
+    /// first one.
     pub fn with_directory(self, directory: &Path) -> io::Result<Disk> {
         self.recorder().add_directory(directory.canonicalize()?);
+        Ok(self)
+    }
+
+    /// Like [`with_directory`](Disk::with_directory), for the `directory` of a machine's
+    /// [separate `/tmp`](crate::local::Namespace::with_separate_tmp). That has a journal of its
+    /// own, and needs [`with_sector_writeback`](Disk::with_sector_writeback).
+    pub fn with_separate_tmp(self, directory: &Path) -> io::Result<Disk> {
+        self.recorder().add_separate_tmp(directory.canonicalize()?);
         Ok(self)
     }
 

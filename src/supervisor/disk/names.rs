@@ -17,6 +17,7 @@ use nix::sys::stat::{Mode, SFlag, mknod};
 use seedbed_support::small::by_insertion;
 
 use super::contents;
+use super::file_system::FileSystem;
 use super::inode::{Identity, Inode};
 use super::report::Revived;
 
@@ -63,6 +64,10 @@ impl DirectoryOperation {
 
     pub fn files(&self) -> impl Iterator<Item = &Rc<Inode>> {
         std::iter::once(&self.file).chain(&self.displaced)
+    }
+
+    pub fn file_system(&self) -> FileSystem {
+        self.file.file_system
     }
 
     /// Whether this operation gives a directory another parent.

@@ -16,6 +16,7 @@ use seedbed_support::small::SmallMap;
 
 use super::contents::{Edit, Undo};
 use super::copy::Copier;
+use super::file_system::FileSystem;
 use super::image::Image;
 use super::inode::{Identity, Inode};
 use super::log::{BYTES_MAX, Log, Scope, Serial};
@@ -59,7 +60,7 @@ struct Sync {
 #[derive(Default)]
 pub(crate) struct UnseenErrors {
     pub of_files: BTreeMap<Identity, DiskError>,
-    pub of_file_system: Option<DiskError>,
+    pub of_file_systems: BTreeMap<FileSystem, DiskError>,
 }
 
 /// The state of a `Disk`: its undo log, its running syncs, and the writes that it can't undo.
@@ -101,6 +102,11 @@ impl Recorder {
 
     pub fn add_directory(&mut self, directory: PathBuf) {
         self.further_directories.push(directory);
+    }
+
+    pub fn add_separate_tmp(&mut self, directory: PathBuf) {
+        self.log.inodes.separate_tmp = Some(directory.clone());
+        self.add_directory(directory);
     }
 
     pub fn is_recording(&self) -> bool {

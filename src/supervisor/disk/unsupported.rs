@@ -20,6 +20,8 @@ impl Recorder {
 
     pub fn add_directory(&mut self, _: PathBuf) {}
 
+    pub fn add_separate_tmp(&mut self, _: PathBuf) {}
+
     pub fn journal_names(&mut self) {}
 
     pub fn lose_power(&mut self, _: u64) -> io::Result<(PowerLoss, Revived)> {

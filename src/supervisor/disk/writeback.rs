@@ -7,6 +7,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use seedbed_support::small::SmallSet;
+
+use super::file_system::FileSystem;
 use super::outcome::{CrashOutcome, DRAWN, PAGE, SECTOR, SeededRng};
 
 /// What an operation changes.
@@ -23,6 +26,7 @@ pub(super) enum Change {
 pub(super) struct Operation {
     /// A number for the file. Each change of a name has one of its own.
     pub file: usize,
+    pub file_system: FileSystem,
     pub old_length: u64,
     pub change: Change,
     pub is_durable: bool,
@@ -79,7 +83,7 @@ struct FileOnDisk {
 /// The logged operations of a disk, from the oldest on.
 pub(super) struct Writeback {
     operations: Vec<Operation>,
-    /// Whether metadata is committed in its order.
+    /// Whether the metadata of each file system is committed in its order.
     is_journaled: bool,
     /// The lowest version of each sector that a durable write has changed.
     synced: BTreeMap<(usize, u64), usize>,
@@ -109,9 +113,12 @@ impl Writeback {
         let version = |rng: &mut SeededRng| {
             [0, count].get(rng.index(4)).copied().unwrap_or_else(|| rng.index(count + 1))
         };
-        let (commit, mut lengths) = (version(&mut rng), BTreeMap::new());
+        let file_systems = self.file_systems().into_iter();
+        let commits = BTreeMap::from_iter(file_systems.map(|it| (it, version(&mut rng))));
+        let mut lengths = BTreeMap::new();
         let metadata = Vec::from_iter(self.operations.iter().enumerate().map(|(index, it)| {
             let extended = *lengths.entry(it.file).or_insert_with(|| version(&mut rng));
+            let commit = commits[&it.file_system];
             match it.is_metadata() {
                 true => kept_if(if self.is_journaled { index < commit } else { rng.flip() }),
                 false if index == extended && rng.flip() => self.partial_length(it, &mut rng),
@@ -138,7 +145,25 @@ impl Writeback {
         }
         all.extend(singled_out.last().into_iter().flat_map(|last| self.tears(*last, &mut rng)));
         all.extend((0..DRAWN).map(|_| self.draw(rng.below(u64::MAX))));
+        let file_systems = self.file_systems();
+        if file_systems.len() > 1 {
+            all.extend(file_systems.into_iter().map(|kept| self.only_file_system(kept)));
+        }
         all
+    }
+
+    /// The file systems that have logged operations.
+    fn file_systems(&self) -> SmallSet<FileSystem> {
+        SmallSet::from_iter(self.operations.iter().map(|it| it.file_system))
+    }
+
+    /// Keeps all operations of one file system, and none of the other.
+    fn only_file_system(&self, kept: FileSystem) -> Vec<CrashOutcome> {
+        let operations = self.operations.iter().filter(|it| it.file_system == kept);
+        let files = SmallSet::from_iter(operations.map(|it| it.file));
+        self.outcomes(&|at| kept_if(self.operations[at].file_system == kept), &mut |file, _| {
+            if files.contains(&file) { usize::MAX } else { 0 }
+        })
     }
 
     /// The outcomes that keep nothing, only metadata, and only data.
@@ -163,7 +188,8 @@ impl Writeback {
             self.is_journaled && (with_length || own.is_metadata() || own.extension() > 0);
         let is_needed = |at: usize| {
             let it = &self.operations[at];
-            at < index && (commits && it.is_metadata() || with_length && it.file == own.file)
+            let is_in_journal = it.is_metadata() && it.file_system == own.file_system;
+            at < index && (commits && is_in_journal || with_length && it.file == own.file)
         };
         self.outcomes(&|at| kept_if(at == index || is_needed(at)), &mut |file, sector| {
             if file == own.file && own.sectors().contains(&sector) { index + 1 } else { 0 }
@@ -211,18 +237,20 @@ impl Writeback {
         }
     }
 
-    /// The outcome of each operation that is not durable. With a journal, all metadata is lost
-    /// after the first lost name or truncation.
+    /// The outcome of each operation that is not durable. With a journal, all metadata of a file
+    /// system is lost after its first lost name or truncation.
     fn outcomes(
         &self,
         metadata: &dyn Fn(usize) -> Metadata,
         versions: Versions<'_>,
     ) -> Vec<CrashOutcome> {
-        let (mut files, mut all, mut has_journal_ended) = (BTreeMap::new(), Vec::new(), false);
+        let (mut files, mut all) = (BTreeMap::new(), Vec::new());
+        let mut have_journals_ended = BTreeMap::new();
         for (index, it) in self.operations.iter().enumerate() {
+            let has_journal_ended = have_journals_ended.entry(it.file_system).or_insert(false);
             let first = FileOnDisk { length: it.old_length, freed_from: u64::MAX };
             let file = files.entry(it.file).or_insert(first);
-            let metadata = match it.is_durable || has_journal_ended {
+            let metadata = match it.is_durable || *has_journal_ended {
                 true => kept_if(it.is_durable),
                 false => metadata(index),
             };
@@ -243,9 +271,9 @@ impl Writeback {
                 }
                 (&Change::Length(new), _) if self.is_journaled => {
                     file.freed_from = file.freed_from.min(new.next_multiple_of(PAGE));
-                    has_journal_ended = true;
+                    *has_journal_ended = true;
                 }
-                _ => has_journal_ended = self.is_journaled,
+                _ => *has_journal_ended = self.is_journaled,
             }
             file.length = file.length.max(length);
             let pieces = self.pieces(index, file.freed_from, versions);

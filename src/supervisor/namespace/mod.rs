@@ -195,6 +195,8 @@ pub struct Namespace {
     pub(crate) report_file: Option<Rc<ReportFile>>,
     /// Whether the standard output has the status of a terminal.
     pub(crate) has_terminal: bool,
+    /// Whether `/tmp` is another file system than the machine's other files.
+    pub(crate) has_separate_tmp: bool,
 }
 
 impl Namespace {
@@ -210,6 +212,7 @@ impl Namespace {
             private,
             report_file,
             has_terminal: false,
+            has_separate_tmp: false,
         }
     }
 
@@ -290,6 +293,14 @@ impl Namespace {
     #[must_use]
     pub fn with_line_buffering(mut self) -> Self {
         self.has_terminal = true;
+        self
+    }
+
+    /// Makes `/tmp` a file system of its own, so that a rename or a hard link between it and
+    /// another place fails with `EXDEV`. This needs private files.
+    #[must_use]
+    pub fn with_separate_tmp(mut self) -> Self {
+        self.has_separate_tmp = true;
         self
     }
 

@@ -28,6 +28,7 @@ fn with_checker(script: &str, uncovered: &[PathBuf], work: &(dyn Fn(&mut Checker
         environment: BTreeMap::new(),
         has_closures: false,
         harshest: Fault::Crash,
+        has_one_file_system: false,
         has_disk_errors: false,
         recoveries: 0,
         points_max: 0,

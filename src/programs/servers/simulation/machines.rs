@@ -139,7 +139,13 @@ impl Machine {
             FileSystem::Journaled => Disk::new(&folder)?.with_journaled_names(),
         };
         if may_lose_writes && test.revision >= Revision::Recovery {
-            disk = disk.with_directory(&folder.with_file_name(host::TMP))?.with_mapped_pages();
+            let tmp = folder.with_file_name(host::TMP);
+            disk = if host::has_separate_tmp(&test.cluster, test.revision) {
+                disk.with_separate_tmp(&tmp)?
+            } else {
+                disk.with_directory(&tmp)?
+            };
+            disk = disk.with_mapped_pages();
         }
         if test.revision >= Revision::Writeback {
             disk = disk.with_sector_writeback();

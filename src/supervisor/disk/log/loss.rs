@@ -45,7 +45,8 @@ impl Log {
 
     fn writeback(&self) -> Writeback {
         let mut all = Vec::new();
-        for EditedFile { edits, .. } in self.lasting_files() {
+        for EditedFile { edits, inode } in self.lasting_files() {
+            let file_system = inode.file_system;
             for Entry { serial, is_durable, operation, .. } in edits {
                 let change = match operation.edit.clone() {
                     Edit::Zero(bytes) if operation.edit.is_metadata() => Change::Blocks(bytes.end),
@@ -56,13 +57,14 @@ impl Log {
                 let (file, old_length) = (edits[0].serial as usize, operation.old_length);
                 all.push((
                     *serial,
-                    Operation { file, old_length, change, is_durable: *is_durable },
+                    Operation { file, file_system, old_length, change, is_durable: *is_durable },
                 ));
             }
         }
-        for &Entry { serial, is_durable, .. } in &self.directory_operations {
+        for &Entry { serial, is_durable, ref operation, .. } in &self.directory_operations {
+            let file_system = operation.file_system();
             let (file, change) = (serial as usize, Change::Name);
-            all.push((serial, Operation { file, old_length: 0, change, is_durable }));
+            all.push((serial, Operation { file, file_system, old_length: 0, change, is_durable }));
         }
         Writeback::new(SmallMap::from_iter(all).into_values().collect(), self.model.is_journaled())
     }
@@ -101,7 +103,8 @@ impl Log {
         let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
         assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
         let Log { model, has_overflowed, .. } = *self;
-        let empty = Log { model, has_overflowed, ..Log::default() };
+        let mut empty = Log { model, has_overflowed, ..Log::default() };
+        empty.inodes.separate_tmp.clone_from(&self.inodes.separate_tmp);
         let log = std::mem::replace(self, empty);
         let unsynced = log.unsynced();
         let outcomes = unsynced.not_kept(log.draw(seed, &unsynced));

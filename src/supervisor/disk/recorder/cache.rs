@@ -11,6 +11,7 @@ use seedbed_support::sorting::CompactSort;
 
 use super::{Recorder, Sync, Unlogged};
 use crate::disk::contents::{Edit, Undo};
+use crate::disk::file_system::FileSystem;
 use crate::disk::image::Image;
 use crate::disk::inode::{Identity, Inode};
 use crate::disk::log::{BYTES_MAX, Scope};
@@ -90,7 +91,9 @@ impl Recorder {
     /// Logs what has been written through mappings to the files in `scope`.
     pub(super) fn log_mapped_writes(&mut self, scope: Scope) {
         let (mut files, bytes) = match scope {
-            Scope::All => (Vec::from_iter(self.mapped.keys().copied()), 0..u64::MAX),
+            Scope::FileSystem(_) | Scope::All => {
+                (Vec::from_iter(self.mapped.keys().copied()), 0..u64::MAX)
+            }
             Scope::File(file) | Scope::Data(file) => (vec![file], 0..u64::MAX),
             Scope::Pages { file, start, end } => (vec![file], start..end),
             Scope::LastWrite(_) => return,
@@ -119,12 +122,12 @@ impl Recorder {
     }
 
     /// Ends the sync of `thread` with a failure, in which `seed` decides which pages are lost.
-    /// Returns the files that the sync had to write.
-    pub fn fail_sync(&mut self, thread: i32, seed: u64) -> Vec<Identity> {
+    /// Returns the files that the sync had to write, each with its file system.
+    pub fn fail_sync(&mut self, thread: i32, seed: u64) -> Vec<(Identity, FileSystem)> {
         let Some(Sync { scope, end, .. }) = self.syncs.remove(&thread) else { return Vec::new() };
         let scopes = match scope {
-            Scope::All if self.follows_linux() => {
-                self.log.edited_files().map(Scope::File).collect()
+            Scope::FileSystem(_) | Scope::All if self.follows_linux() => {
+                self.log.edited_files(scope).map(Scope::File).collect()
             }
             _ => vec![scope],
         };
@@ -135,7 +138,7 @@ impl Recorder {
                 Ok(Some(mut lost)) => {
                     let earlier = self.lost_pages.remove(&lost.inode.identity);
                     lost.on_disk.extend(earlier.into_iter().flat_map(|earlier| earlier.on_disk));
-                    files.push(lost.inode.identity);
+                    files.push((lost.inode.identity, lost.inode.file_system));
                     self.lost_pages.insert(lost.inode.identity, lost);
                 }
                 Ok(None) => {}

@@ -1,5 +1,6 @@
 //! Failed syncs. Linux reports an error of writeback once to each description that has the file
-//! open, and to a later one only if no other has seen it. `syncfs` has a record of its own.
+//! open, and to a later one only if no other has seen it. Each file system has a record for
+//! `syncfs`.
 //!
 //! A description that has yet to report an error is marked by its signal for I/O (`F_SETSIG`). So
 //! the mark follows `dup` and `fork`, and ends with the description, which no copy holds open.
@@ -46,7 +47,8 @@ impl Kernel {
         }
         if !files.is_empty() {
             let unseen = recorder.unseen_errors.get_or_insert_default();
-            unseen.of_file_system = Some(error);
+            unseen.of_file_systems.extend(files.iter().map(|(_, it)| (*it, error)));
+            let files = Vec::from_iter(files.into_iter().map(|(file, _)| file));
             // The description of a mapping is not known, and must not get its error twice.
             if call.number() != SYS_msync {
                 unseen.of_files.extend(files.iter().map(|file| (*file, error)));
@@ -78,7 +80,10 @@ impl Kernel {
         let unseen = recorder.unseen_errors.as_mut()?;
         match call.number() {
             SYS_sync | SYS_msync => None,
-            SYS_syncfs => unseen.of_file_system.take(),
+            SYS_syncfs => {
+                let real = self.file_of_syncfs(call).unwrap_or_default();
+                unseen.of_file_systems.remove(&self.file_system_at(&real))
+            }
             _ => {
                 let file = written_file(call, &self.tasks.processes[&call.process].descriptors)?;
                 unseen.of_files.remove(&file.identity()).or(take_mark(&file))

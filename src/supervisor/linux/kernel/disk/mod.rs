@@ -6,11 +6,13 @@
 
 mod errors;
 mod extents;
+mod file_systems;
 mod mappings;
 mod paths;
 mod writes;
 
 use std::fs;
+use std::path::PathBuf;
 
 use nix::Result;
 use nix::errno::Errno;
@@ -90,15 +92,20 @@ impl Kernel {
         }
     }
 
+    /// The real path of the file whose file system a `syncfs` syncs.
+    fn file_of_syncfs(&self, call: &Syscall) -> Result<PathBuf> {
+        Ok(fs::read_link(path_of(&self.file(call)?.fd)).unwrap_or_default())
+    }
+
     fn sync(&mut self, call: &Syscall, recorder: &mut Recorder) -> Result<Option<Action>> {
         let scope = match call.number() {
             SYS_sync => Some(Scope::All),
             SYS_syncfs => {
-                let real = fs::read_link(path_of(&self.file(call)?.fd)).unwrap_or_default();
+                let real = self.file_of_syncfs(call)?;
                 if self.rules >= Rules::V4 && recorder.is_in_memory(&real) {
                     return Ok(Some(Action::Return(0)));
                 }
-                Some(Scope::All)
+                Some(Scope::FileSystem(self.file_system_at(&real)))
             }
             // This call writes no metadata, and does not flush the disk's cache.
             SYS_sync_file_range => return self.file(call).map(|_| Some(Action::Return(0))),

@@ -16,7 +16,7 @@ use crate::linux::kernel::thread::Syscall;
 
 /// The entry to which `call` makes a hard link, if it makes one. A file without a name has the path
 /// that `/proc` shows.
-fn link_source(call: &Syscall) -> Option<PathBuf> {
+pub(super) fn link_source(call: &Syscall) -> Option<PathBuf> {
     let (named, flags) = match (call.number(), call.arguments()) {
         (SYS_link, [name, ..]) => ((WORKING_DIRECTORY, name), 0),
         (SYS_linkat, [directory, name, _, _, flags, _]) => ((directory, name), flags as i32),

@@ -37,7 +37,7 @@ pub(super) const MACHINE_FILES: &[(&str, Content)] = &[
     ("/proc/filesystems", Fixed("nodev\tsysfs\nnodev\ttmpfs\nnodev\tproc\n\text4\n")),
     ("/proc/loadavg", Computed(load_average)),
     ("/proc/meminfo", Computed(|_| meminfo())),
-    ("/proc/mounts", Fixed(MOUNTS)),
+    ("/proc/mounts", Computed(|kernel| kernel.mounts(MOUNTS))),
     ("/proc/net/dev", Computed(device_statistics)),
     ("/proc/net/if_inet6", Computed(ipv6_addresses)),
     ("/proc/net/route", Computed(routes)),

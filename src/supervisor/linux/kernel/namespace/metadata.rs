@@ -22,8 +22,6 @@ use crate::linux::tracee::checked;
 use crate::namespace::{Ownership, Times};
 use crate::time::{MICROSECOND, NANOSECOND, SECOND, Time};
 
-/// The major and the minor number of the device on which all files seem to be.
-pub(super) const DEVICE: [u32; 2] = [8, 1];
 /// The device `/dev/pts/0`, which glibc takes for a terminal without asking it.
 const TERMINAL: u64 = makedev(136, 0);
 const BLOCK: u64 = 4096;
@@ -122,8 +120,9 @@ impl Kernel {
         let file = Identity(real.dev, real.ino);
         let status =
             self.status(file, real.mode, [LinkCount::into(real.nlink), real.size], real.mtime);
+        let [major, minor] = self.described_file_system(call).device();
         let mut shown = Stat {
-            dev: makedev(DEVICE[0].into(), DEVICE[1].into()),
+            dev: makedev(major.into(), minor.into()),
             ino: status.number,
             nlink: status.links as LinkCount,
             size: status.size,
@@ -152,9 +151,10 @@ impl Kernel {
         let file = Identity(makedev(real.dev[0].into(), real.dev[1].into()), real.ino);
         let sizes = [real.nlink.into(), real.size];
         let status = self.status(file, real.mode.into(), sizes, real.mtime);
+        let file_system = self.described_file_system(call);
         let mut shown = Statx {
             mask: real.mask | STATX_BTIME,
-            dev: DEVICE,
+            dev: file_system.device(),
             ino: status.number,
             nlink: status.links as u32,
             size: status.size,
@@ -164,7 +164,7 @@ impl Kernel {
             mtime: timespec(status.times.modified),
             ctime: timespec(status.times.changed),
             btime: timespec(status.times.born),
-            mnt_id: 1,
+            mnt_id: file_system.id(),
             ..real
         };
         if let Some(Ownership { user, group, mode }) = self.ownership_of(file) {
@@ -185,7 +185,7 @@ impl Kernel {
             bavail: FREE_SPACE / BLOCK,
             files: INODES,
             ffree: INODES / 2,
-            fsid: 1,
+            fsid: self.described_file_system(call).id(),
             ..call.tracee.read_value(address)?
         };
         call.tracee.write_value(address, &shown).map(|()| Action::Executed(0))

@@ -7,7 +7,6 @@ use std::path::Path;
 use nix::libc::CLOCK_PROCESS_CPUTIME_ID;
 
 use super::machine_files::{CLOCK_TICK, MOUNTS, processor_list};
-use super::metadata::DEVICE;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Id, Thread};
@@ -37,8 +36,8 @@ pub(super) const PROCESS_FILES: [(&str, Text); 13] = [
     ("coredump_filter", |_, _| "00000033\n".to_owned()),
     ("io", |_, _| IO.to_owned()),
     ("maps", |kernel, thread| mappings(kernel, thread, "")),
-    ("mountinfo", |_, _| MOUNT_INFO.to_owned()),
-    ("mounts", |_, _| MOUNTS.to_owned()),
+    ("mountinfo", |kernel, _| kernel.mount_info(MOUNT_INFO)),
+    ("mounts", |kernel, _| kernel.mounts(MOUNTS)),
     ("oom_score", |_, _| "0\n".to_owned()),
     ("oom_score_adj", |_, _| "0\n".to_owned()),
     ("smaps", |kernel, thread| mappings(kernel, thread, "Rss:  0 kB\nPrivate_Dirty:  0 kB\n")),
@@ -122,7 +121,7 @@ fn mappings(kernel: &mut Kernel, thread: Id, details: &str) -> String {
     let line = |Region { addresses: Range { start, end }, access, offset, name }| {
         let path = Path::new(&name);
         let file = Identity::at(path).filter(|_| path.is_absolute());
-        let [major, minor] = if file.is_some() { DEVICE } else { [0; 2] };
+        let [major, minor] = file.map_or([0; 2], |_| kernel.file_system_at(path).device());
         let number = file.map_or(0, |file| kernel.inode_number(file));
         let fields = format!(
             "{start:08x}-{end:08x} {access} {offset:08x} {major:02x}:{minor:02x} {number} "

@@ -186,6 +186,8 @@ impl Kernel {
             action
         } else if let Some(action) = self.copy_call(call, row.copies.map(|it| it.1))? {
             action
+        } else if let Err(error) = self.refuse_crossing(call) {
+            return Err(error);
         } else if let Some(action) = self.observe(call, &Kernel::point_of_attribute)? {
             action
         } else if let Some((_, kind)) = row.disk
