@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::connection::{Connection, State};
+use super::datagrams::memory_of;
 use super::options::{Options, SendOptions};
 use super::packet::{Error, IpHeader};
 use super::socket::{Datagram, Family, Mailbox, Owner, Role, Socket, SocketId};
-use super::stack::{DATAGRAM_OVERHEAD, Stack, ipv6_of};
+use super::stack::{Stack, ipv6_of};
 
 const BACKLOG_MAX: usize = 4096;
 
@@ -34,22 +35,22 @@ fn excludes(bound: &Socket, new: &Socket) -> bool {
 }
 
 impl Stack {
-    pub fn create(&mut self, family: Family, is_datagram: bool) -> SocketId {
+    pub fn create(&mut self, family: Family, is_datagram: bool, options: Options) -> SocketId {
         let role = match is_datagram {
             true => Role::Datagram(Mailbox::default()),
             false => Role::Idle { has_listened: false },
         };
-        self.insert(Socket {
-            family,
-            owner: Owner::Program,
-            role,
-            bound: None,
-            options: Options::default(),
-        })
+        self.insert(Socket { family, owner: Owner::Program, role, bound: None, options })
     }
 
     pub fn set_options(&mut self, id: SocketId, options: &Options) {
         self.change(id, &mut |socket, _| socket.options.clone_from(options));
+    }
+
+    /// Sends the bytes that `TCP_CORK` has held back in the socket `id`.
+    pub fn push(&mut self, id: SocketId) {
+        self.change_connection(id, &mut Connection::push);
+        self.route();
     }
 
     pub fn set_family(&mut self, id: SocketId, family: Family) {
@@ -66,9 +67,11 @@ impl Stack {
     }
 
     pub fn bind(&mut self, id: SocketId, mut address: SocketAddr) -> Result<(), Error> {
+        let options = &self.socket(id).options;
+        let lacks_family = options.follows_linux && options.is_v6_only && address.is_ipv4();
         if !address.ip().is_unspecified() && !self.is_own(address.ip()) {
             return Err(Error::AddressNotAvailable);
-        } else if self.socket(id).local().is_some() {
+        } else if self.socket(id).local().is_some() || lacks_family {
             return Err(Error::InvalidArgument);
         } else if address.port() == 0 {
             address.set_port(self.free_port()?);
@@ -277,7 +280,7 @@ impl Stack {
             let Role::Datagram(mailbox) = &mut socket.role else { return };
             first = mailbox.queue.front().cloned();
             if !peeks && let Some(Datagram { bytes, .. }) = mailbox.queue.pop_front() {
-                mailbox.used -= bytes.len() + DATAGRAM_OVERHEAD;
+                mailbox.used -= memory_of(bytes.len(), &socket.options);
             }
         });
         match first {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
+use std::ops::Range;
 
 use super::options::Options;
 use super::packet::{Error, Packet, Payload, Segment};
@@ -15,7 +16,16 @@ const SEQUENCE_RATE: u64 = 1 << 12;
 /// overflows.
 const SEQUENCE_PERIOD: u64 = 1 << 51;
 const SYN_TIMEOUT: Time = SECOND;
-const SYN_RETRIES: u32 = 6;
+pub(crate) const SYN_RETRIES: u32 = 6;
+const SYN_ACK_RETRIES: u32 = 5;
+/// The number of retransmissions of a SYN after which its timeout does not double, and which don't
+/// count towards its retries: `tcp_syn_linear_timeouts`, since Linux 6.5.
+const SYN_LINEAR_TIMEOUTS: u32 = 4;
+/// The size with which a tuned send buffer begins, on Ethernet.
+const TUNED_BUFFER_MIN: usize = 87_040;
+/// The largest tuned send buffer, as in Linux's `tcp_wmem`. On the loopback device, whose segments
+/// are large, a buffer has about this size from the start.
+const TUNED_BUFFER_MAX: usize = 4 << 20;
 /// The time by which the first retransmission timeout of data exceeds the round trip of the
 /// handshake.
 const TIMEOUT_MIN: Time = MILLISECOND.times(200);
@@ -65,6 +75,10 @@ struct Sender {
     next: u64,
     /// The sequence number up to which the peer allows this end to send.
     window: u64,
+    /// The size of the send buffer, unless the program has chosen one.
+    tuned_buffer: usize,
+    /// The number of bytes at the end of `buffer` that `TCP_CORK` holds back.
+    corked: usize,
     /// Whether the program has shut down writing, so that a FIN follows the data.
     is_shut: bool,
     is_fin_acknowledged: bool,
@@ -95,6 +109,41 @@ struct Retransmission {
     /// The time from `last` to the next expiration. It doubles with each retry.
     timeout: Time,
     retries: u32,
+}
+
+impl Retransmission {
+    /// Whether a handshake in `state` ends at an expiration at the time `now`, as in Linux's
+    /// `tcp_write_timeout`.
+    fn ends_handshake(&self, state: State, now: Time, options: &Options) -> bool {
+        if state == State::SynReceived {
+            return self.retries >= options.syn_retries.unwrap_or(SYN_ACK_RETRIES);
+        }
+        let retries = options.syn_retries.unwrap_or(SYN_RETRIES);
+        // The limit is the time that so many retries would take if each timeout doubled.
+        let doubled = |timeout: &Time| Some(TIMEOUT_MAX.min(timeout.times(2)));
+        let timeouts = std::iter::successors(Some(SYN_TIMEOUT), doubled).take(retries as usize + 1);
+        let limit = timeouts.fold(Time::ZERO, |sum, timeout| sum + timeout);
+        self.retries >= retries + SYN_LINEAR_TIMEOUTS
+            || options.user_timeout.is_none() && now - self.since >= limit
+    }
+
+    /// Whether a connection in `state` has used up its retries, at an expiration at the time `now`.
+    fn is_exhausted(&self, state: State, now: Time, options: &Options) -> bool {
+        match (state, options.follows_linux) {
+            (State::Established, true) => self.retries >= RETRIES && options.user_timeout.is_none(),
+            (State::Established, false) => self.retries == RETRIES,
+            (_, true) => self.ends_handshake(state, now, options),
+            (_, false) => self.retries == SYN_RETRIES,
+        }
+    }
+}
+
+/// A copy of the bytes of `buffer` in `range`. To make a large buffer contiguous would move it all.
+fn copy_of(buffer: &VecDeque<u8>, range: Range<usize>) -> Vec<u8> {
+    let (front, back) = buffer.as_slices();
+    let in_front = range.start.min(front.len())..range.end.min(front.len());
+    let in_back = range.start - in_front.start..range.end - in_front.end;
+    [&front[in_front], &back[in_back]].concat()
 }
 
 /// One end of a TCP connection.
@@ -144,6 +193,8 @@ impl Connection {
             keep_alives: 0,
             last_keep_alive: Time::ZERO,
         };
+        connection.sender.tuned_buffer =
+            if connection.is_within_machine() { TUNED_BUFFER_MAX } else { TUNED_BUFFER_MIN };
         if state == State::SynReceived {
             connection.sender.start =
                 context.now.unsigned_nanos() % SEQUENCE_PERIOD * SEQUENCE_RATE;
@@ -152,6 +203,25 @@ impl Connection {
         connection.arm(SYN_TIMEOUT, context.now);
         connection.send_handshake(context);
         connection
+    }
+
+    fn is_within_machine(&self) -> bool {
+        let ends = [self.local.ip(), self.peer.ip()];
+        ends[0] == ends[1] || ends.iter().any(|address| address.is_loopback())
+    }
+
+    /// The most bytes of data in a segment, as `TCP_MAXSEG` reports them.
+    pub fn segment_size(&self) -> usize {
+        if self.is_within_machine() { SEGMENT_MAX as usize } else { super::SEGMENT_SIZE }
+    }
+
+    /// The size of the send buffer.
+    pub fn send_buffer(&self, options: &Options) -> usize {
+        if options.tunes_send_buffer && self.state != State::SynSent {
+            self.sender.tuned_buffer
+        } else {
+            options.send_buffer
+        }
     }
 
     pub fn unread(&self) -> usize {
@@ -178,7 +248,8 @@ impl Connection {
     /// Whether the socket is writable. As on Linux, a writer is woken when a third of the send
     /// buffer is free.
     pub fn has_room(&self, options: &Options) -> bool {
-        self.state == State::Established && 3 * self.unacknowledged() <= 2 * options.send_buffer
+        self.state == State::Established
+            && 3 * self.unacknowledged() <= 2 * self.send_buffer(options)
     }
 
     fn emit(&self, segment: Segment, context: &mut Context<'_>) {
@@ -226,12 +297,12 @@ impl Connection {
         if self.state != State::Established {
             return;
         }
-        let end = self.sender.start + self.unacknowledged() as u64;
+        let end = self.sender.start + (self.unacknowledged() - self.sender.corked) as u64;
         while self.sender.next < end.min(self.sender.window) {
             let Sender { start, next, window, .. } = self.sender;
             let length = SEGMENT_MAX.min(end.min(window) - next) as usize;
-            let bytes =
-                self.sender.buffer.make_contiguous()[(next - start) as usize..][..length].to_vec();
+            let offset = (next - start) as usize;
+            let bytes = copy_of(&self.sender.buffer, offset..offset + length);
             self.send_data(bytes, false, context);
         }
         let awaits_fin = self.sender.is_shut && !self.sender.is_fin_acknowledged;
@@ -244,9 +315,16 @@ impl Connection {
         self.assert_invariants();
     }
 
+    /// Sends the bytes that `TCP_CORK` has held back.
+    pub fn push(&mut self, context: &mut Context<'_>) {
+        self.sender.corked = 0;
+        self.transmit(context);
+    }
+
     fn end(&mut self, error: Option<Error>) {
         (self.state, self.error, self.retransmission) = (State::Closed, error, None);
         self.sender.buffer = VecDeque::new();
+        self.sender.corked = 0;
     }
 
     pub fn abort(&mut self, error: Option<Error>, context: &mut Context<'_>) {
@@ -336,6 +414,10 @@ impl Connection {
         let sender = &mut self.sender;
         let was_blocked = sender.window <= sender.start;
         let count = (ack.saturating_sub(sender.start) as usize).min(sender.buffer.len());
+        // Linux keeps twice its congestion window, which grows only while a writer fills it.
+        if 2 * sender.buffer.len() >= sender.tuned_buffer {
+            sender.tuned_buffer = TUNED_BUFFER_MAX.min(sender.tuned_buffer + 2 * count);
+        }
         sender.buffer.drain(..count);
         sender.start += count as u64;
         sender.next = sender.next.max(ack);
@@ -406,12 +488,19 @@ impl Connection {
             self.last_keep_alive = now;
             return self.emit(Segment::Probe, context);
         };
-        let retries_max = if self.state == State::Established { RETRIES } else { SYN_RETRIES };
-        if pending.retries == retries_max || is_too_late(pending.since) {
+        if pending.is_exhausted(self.state, now, options) || is_too_late(pending.since) {
             return self.end(Some(Error::TimedOut));
         }
         pending.retries += 1;
-        (pending.last, pending.timeout) = (now, TIMEOUT_MAX.min(pending.timeout.times(2)));
+        pending.last = now;
+        let is_linear = options.follows_linux
+            && self.state == State::SynSent
+            && pending.retries <= SYN_LINEAR_TIMEOUTS;
+        if !is_linear {
+            pending.timeout = TIMEOUT_MAX.min(pending.timeout.times(2));
+        }
+        // As on Linux, this timer also limits how long `TCP_CORK` holds bytes back.
+        self.sender.corked = 0;
         if self.state != State::Established {
             self.send_handshake(context);
         } else if self.unacknowledged() > 0 && self.sender.window <= self.sender.start {
@@ -429,12 +518,15 @@ impl Connection {
         if self.is_write_shut() {
             return Err(Error::BrokenPipe);
         }
-        let room = context.options.send_buffer.saturating_sub(self.unacknowledged());
+        let room = self.send_buffer(context.options).saturating_sub(self.unacknowledged());
         if self.state != State::Established || room == 0 && !bytes.is_empty() {
             return Err(Error::WouldBlock);
         }
         let taken = &bytes[..room.min(bytes.len())];
         self.sender.buffer.extend(taken);
+        if context.options.is_corked {
+            self.sender.corked = (self.sender.corked + taken.len()) % self.segment_size();
+        }
         self.transmit(context);
         Ok(taken.len())
     }
@@ -449,7 +541,7 @@ impl Connection {
             }
         }
         let length = length.min(self.unread());
-        Ok(self.receiver.buffer.make_contiguous()[..length].to_vec())
+        Ok(copy_of(&self.receiver.buffer, 0..length))
     }
 
     /// Removes `length` bytes that the program has read, and tells the peer if much room has become
@@ -465,7 +557,10 @@ impl Connection {
 
     pub fn shut_down(&mut self, reading: bool, writing: bool, context: &mut Context<'_>) {
         self.receiver.is_shut |= reading;
-        self.sender.is_shut |= writing;
+        if writing {
+            self.sender.is_shut = true;
+            self.sender.corked = 0;
+        }
         self.transmit(context);
     }
 

@@ -27,10 +27,11 @@ pub use packet::{IpHeader, Packet, Payload, Segment};
 #[cfg(supervised)]
 pub(crate) use {
     calls::Received,
-    datagrams::{DATAGRAM_MAX, ETHERNET_MTU, LOOPBACK_MTU},
+    connection::SYN_RETRIES,
+    datagrams::{DATAGRAM_MAX, ETHERNET_MTU, IPV6_DATAGRAM_MAX, LOOPBACK_MTU},
     options::{Options, SendOptions},
     packet::Error,
-    socket::{Family, Readiness, SocketId},
+    socket::{Family, Readiness, Socket, SocketId},
 };
 
 use crate::time::Time;

@@ -213,6 +213,16 @@ impl Socket {
         self.connection().map_or(0, Connection::unacknowledged)
     }
 
+    /// The size of the send buffer, which a connection may have tuned.
+    pub fn send_buffer(&self) -> usize {
+        self.connection().map_or(self.options.send_buffer, |it| it.send_buffer(&self.options))
+    }
+
+    /// The most bytes of data in a segment of the socket's connection, if it has one.
+    pub fn segment_size(&self) -> Option<usize> {
+        self.connection().map(Connection::segment_size)
+    }
+
     pub fn readiness(&self) -> Readiness {
         let nothing = Readiness::default();
         match &self.role {

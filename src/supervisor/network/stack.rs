@@ -5,13 +5,12 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
 use super::connection::{Connection, Context, State};
+use super::datagrams::{fits, memory_of};
 use super::packet::{Error, IpHeader, Packet, Payload, Segment};
 use super::socket::{Datagram, Owner, Role, Socket, SocketId};
 use crate::time::Time;
 
 const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
-/// The bytes of the receive buffer that a datagram takes besides its payload.
-pub(super) const DATAGRAM_OVERHEAD: usize = 512;
 
 /// The TCP and UDP state of one machine: its sockets, their timers, and its outgoing packets.
 pub(crate) struct Stack {
@@ -292,10 +291,10 @@ impl Stack {
     pub(super) fn enqueue(&mut self, id: SocketId, mut datagram: Datagram) {
         self.change(id, &mut |Socket { role, options, .. }, _| {
             if let Role::Datagram(mailbox) = role
-                && mailbox.used < options.receive_buffer
+                && fits(datagram.bytes.len(), mailbox.used, options)
             {
                 let bytes = std::mem::take(&mut datagram.bytes);
-                mailbox.used += bytes.len() + DATAGRAM_OVERHEAD;
+                mailbox.used += memory_of(bytes.len(), options);
                 mailbox.arrivals += 1;
                 mailbox.queue.push_back(Datagram { bytes, ..datagram });
             }

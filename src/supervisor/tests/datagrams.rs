@@ -53,17 +53,17 @@ fn encoded(messages: &[Control]) -> Vec<u8> {
 }
 
 #[expect(unsafe_code, reason = "no wrapper passes malformed arguments")]
-fn call(number: i64, socket: &impl AsRawFd, [a, b, c, d]: [usize; 4]) -> Result<usize> {
+pub fn call(number: i64, socket: &impl AsRawFd, [a, b, c, d]: [usize; 4]) -> Result<usize> {
     // SAFETY: Each caller passes the addresses of live buffers, together with their lengths.
     Ok(Errno::result(unsafe { libc::syscall(number, socket.as_raw_fd(), a, b, c, d) })? as usize)
 }
 
-fn set(socket: &impl AsRawFd, level: i32, name: i32, value: i32) -> Result<()> {
+pub fn set(socket: &impl AsRawFd, level: i32, name: i32, value: i32) -> Result<()> {
     let arguments = [level as usize, name as usize, &raw const value as usize, 4];
     call(SYS_setsockopt, socket, arguments).map(drop)
 }
 
-fn get(socket: &UdpSocket, level: i32, name: i32) -> Result<i32> {
+pub fn get(socket: &impl AsRawFd, level: i32, name: i32) -> Result<i32> {
     let (mut value, mut length) = (0, 4);
     let arguments = [level as _, name as _, &raw mut value as _, &raw mut length as _];
     call(SYS_getsockopt, socket, arguments).map(|_| value)

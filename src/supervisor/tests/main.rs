@@ -42,6 +42,8 @@ mod retries;
 #[cfg(supervised)]
 mod runners;
 #[cfg(supervised)]
+mod socket_options;
+#[cfg(supervised)]
 mod sockets;
 #[cfg(supervised)]
 mod spins;

@@ -70,7 +70,7 @@ pub fn run_as_node(tracer: &Tracer, mut launch: Launch, folder: &Path) -> Vec<St
         ..Devices::default()
     };
     (launch.rules, launch.cpu_max, launch.memory_max) =
-        (Rules::V5, Duration::from_secs(20), 4 << 30);
+        (Rules::V6, Duration::from_secs(20), 4 << 30);
     let mut process = tracer.spawn_with(&launch, devices).unwrap();
     let (mut now, mut deadline, mut lines, mut log) = (0, TIMEOUT, Vec::new(), String::new());
     let failure = loop {

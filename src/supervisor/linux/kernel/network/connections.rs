@@ -15,7 +15,7 @@ use crate::linux::kernel::descriptors::open_descriptors;
 use crate::linux::kernel::thread::{Action, Event, Position, Syscall};
 use crate::linux::tracee::{ProcFile, Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
-use crate::network::{Error, Family};
+use crate::network::{Error, Family, Options};
 
 impl Kernel {
     pub(super) fn create_socket(&mut self, call: &Syscall) -> Result<Action> {
@@ -40,7 +40,12 @@ impl Kernel {
             _ => Family::Netlink { port: call.process.cast_unsigned() },
         };
         let (fd, file, far) = self.create_pair(call, flags, Position::BeforeCall)?;
-        let id = self.stack().create(family, is_datagram);
+        let options = if self.rules >= Rules::V6 {
+            Options::of_linux(is_datagram)
+        } else {
+            Options::default()
+        };
+        let id = self.stack().create(family, is_datagram, options);
         self.sockets().attach(&Handle { id, file }, far)?;
         Ok(Action::Executed(fd.into()))
     }
@@ -115,6 +120,7 @@ impl Kernel {
             Family::Netlink { .. } => return Ok(Action::Return(0)),
             family => addresses::read(call.tracee, family, address, length)?,
         };
+        self.refuse_broadcast(socket, peer)?;
         if self.needs_new_proxy(socket) {
             return self.renew_proxy(call, socket);
         }

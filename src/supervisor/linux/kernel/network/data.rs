@@ -13,7 +13,7 @@ use crate::linux::abi::{Iovec, Msghdr};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::process::SignalInfo;
 use crate::linux::kernel::thread::{Action, Syscall};
-use crate::network::{DATAGRAM_MAX, Error, Family};
+use crate::network::{DATAGRAM_MAX, Error, Family, IPV6_DATAGRAM_MAX};
 
 /// A buffer in the program's memory.
 #[derive(Clone, Copy)]
@@ -170,9 +170,13 @@ impl Kernel {
             Some(header) if self.has_send_options(socket) => control::read(call.tracee, header)?,
             _ => Vec::new(),
         };
+        to.map_or(Ok(()), |to| self.refuse_broadcast(socket, to))?;
         let options = self.send_options(socket, to, &messages)?;
+        // One further byte shows that a datagram is too long.
+        let limit =
+            if is_datagram && self.rules >= Rules::V6 { IPV6_DATAGRAM_MAX } else { DATAGRAM_MAX };
         while !self.is_cut_short(call, socket) {
-            let bytes = transfer.gather(call, DATAGRAM_MAX + 1)?;
+            let bytes = transfer.gather(call, limit + 1)?;
             let sent = self.stack().send(socket.id, &bytes, to, &options);
             match sent {
                 Ok(count) => {
@@ -256,7 +260,7 @@ impl Kernel {
         };
         let stack = self.stack();
         let socket = stack.socket(handle.id);
-        Ok(socket.options.send_buffer.saturating_sub(socket.unacknowledged()))
+        Ok(socket.send_buffer().saturating_sub(socket.unacknowledged()))
     }
 
     /// Sends as many of `bytes` as fit without blocking, and returns their number.

@@ -72,6 +72,11 @@ impl Device {
         Ipv4Addr::from_bits(!(u32::MAX >> self.ipv4.1))
     }
 
+    /// Whether `address` reaches all machines on the device's network.
+    pub fn is_broadcast(&self, address: Ipv4Addr) -> bool {
+        address.is_broadcast() || address == self.ipv4.0 | !self.netmask()
+    }
+
     fn terminated_name(&self) -> Vec<u8> {
         [self.name.as_bytes(), &[0]].concat()
     }

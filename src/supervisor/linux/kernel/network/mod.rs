@@ -10,6 +10,8 @@ mod connections;
 mod control;
 mod data;
 mod devices;
+mod option_table;
+mod option_values;
 mod options;
 mod proxy;
 mod send_options;

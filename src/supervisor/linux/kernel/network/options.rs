@@ -1,21 +1,25 @@
 //! `getsockopt`, `setsockopt` and `ioctl` on Internet sockets.
+//!
+//! This file has the options that all rules share. Since `Rules::V6`, `option_table` decides which
+//! options exist, and `option_values` has those that came with these rules.
 
 use nix::Result;
 use nix::errno::Errno;
 use nix::libc::*;
 use zerocopy::{FromZeros, IntoBytes};
 
-use super::control;
+use super::option_table::{Protocol, Support, support_of};
 use super::table::Handle;
+use super::{control, option_values};
 use crate::Rules;
 use crate::linux::abi::{Linger, TcpInfo, Timespec};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Action, Syscall};
-use crate::network::{Family, IpHeader, Options, SEGMENT_SIZE};
+use crate::network::{Family, IpHeader, Options, SEGMENT_SIZE, Socket, SocketId};
 use crate::time::{FOREVER, MICROSECOND, MILLISECOND, SECOND, Time};
 
-/// The least size of a socket's buffer. Linux doubles the size that is asked for, and keeps it
-/// between such a minimum and a maximum.
+/// The least size of a socket's buffer before `Rules::V6`. The size that is asked for is doubled,
+/// and kept between this minimum and the maximum.
 const BUFFER_MIN: usize = 4608;
 const BUFFER_MAX: usize = 425_984;
 
@@ -167,14 +171,60 @@ fn set(
     Ok(())
 }
 
+/// Sets an option of `socket` as since `Rules::V6`, and returns the socket's new options.
+fn set_checked(socket: &Socket, call: &Syscall) -> Result<Options> {
+    let [_, level, name, ..] = call.arguments().map(|argument| argument as i32);
+    let support = support_of(socket.family, Protocol::of(socket), (level, name));
+    let mut options = socket.options.clone();
+    match support.ok_or(Errno::ENOPROTOOPT)? {
+        Support::Shared => set(&mut options, socket.family, socket.is_datagram(), call)?,
+        support => option_values::set(&mut options, socket, support, call)?,
+    }
+    Ok(options)
+}
+
+/// The value of an option of the socket `id` as since `Rules::V6`; `None` if all rules share it.
+fn checked_value(socket: &Socket, id: SocketId, option: (i32, i32)) -> Result<Option<Vec<u8>>> {
+    let protocol = Protocol::of(socket);
+    let is_foreign = socket.family == Family::Ipv4
+        && ![SOL_SOCKET, SOL_IP, protocol.level()].contains(&option.0);
+    let unknown = if is_foreign { Errno::EOPNOTSUPP } else { Errno::ENOPROTOOPT };
+    let support = support_of(socket.family, protocol, option).ok_or(unknown)?;
+    Ok(option_values::get(socket, id, support, option))
+}
+
+/// Returns `value` as the result of a `getsockopt`.
+fn write_value(call: &Syscall, mut value: Vec<u8>) -> Result<Action> {
+    let [_, _, _, address, length, _] = call.arguments();
+    value.truncate(call.tracee.read_int(length)?.try_into().map_err(|_| Errno::EINVAL)?);
+    call.tracee.write(address, &value)?;
+    call.tracee.write_int(length, value.len() as i32).map(|()| Action::Return(0))
+}
+
 impl Kernel {
+    /// The most bytes that a program can ask for as a buffer: `rmem_max` and `wmem_max`.
+    pub(in crate::linux::kernel) fn buffer_request_max(&self) -> usize {
+        if self.rules >= Rules::V6 { option_values::BUFFER_REQUEST_MAX } else { BUFFER_MAX / 2 }
+    }
+
     pub(in crate::linux::kernel) fn set_option(
         &mut self,
         call: &mut Syscall,
         socket: &Handle,
     ) -> Result<Action> {
         let [_, level, name, ..] = call.arguments().map(|argument| argument as i32);
-        if self.rules >= Rules::V4 && control::UNSUPPORTED.contains(&(level, name)) {
+        if self.rules >= Rules::V6 {
+            let mut stack = self.stack();
+            let was_corked = stack.socket(socket.id).options.is_corked;
+            let options = set_checked(stack.socket(socket.id), call)?;
+            stack.set_options(socket.id, &options);
+            let has_no_delay = (level, name) == (SOL_TCP, TCP_NODELAY)
+                && options.others.get(&(level, name)) == Some(&1);
+            if was_corked && (has_no_delay || !options.is_corked) {
+                stack.push(socket.id);
+            }
+            return Ok(Action::Return(0));
+        } else if self.rules >= Rules::V4 && control::UNSUPPORTED.contains(&(level, name)) {
             return Err(Errno::ENOPROTOOPT);
         }
         let (family, has_send_options) = (self.family_of(socket), self.has_send_options(socket));
@@ -190,14 +240,20 @@ impl Kernel {
         call: &mut Syscall,
         handle: &Handle,
     ) -> Result<Action> {
-        let [_, level, name, address, length, _] = call.arguments();
+        let [_, level, name, ..] = call.arguments();
         let has_info = self.rules >= Rules::V4;
         let has_send_options = self.has_send_options(handle);
         let mut stack = self.stack();
         let socket = stack.socket(handle.id);
-        let has_path = has_send_options && has_level(socket.family, level as i32);
+        if socket.options.follows_linux
+            && let Some(value) = checked_value(socket, handle.id, (level as i32, name as i32))?
+        {
+            return write_value(call, value);
+        }
+        let has_path = (has_send_options || socket.options.follows_linux)
+            && has_level(socket.family, level as i32);
         let by_protocol = |udp, tcp| ints(&[if socket.is_datagram() { udp } else { tcp }]);
-        let mut value = match (level as i32, name as i32) {
+        let value = match (level as i32, name as i32) {
             (SOL_SOCKET, SO_TYPE) => by_protocol(SOCK_DGRAM, SOCK_STREAM),
             (SOL_SOCKET, SO_PROTOCOL) => by_protocol(IPPROTO_UDP, IPPROTO_TCP),
             (SOL_SOCKET, SO_DOMAIN) => ints(&[match socket.family {
@@ -230,9 +286,7 @@ impl Kernel {
             }
             _ => return Err(Errno::EOPNOTSUPP),
         };
-        value.truncate(call.tracee.read_int(length)?.try_into().map_err(|_| Errno::EINVAL)?);
-        call.tracee.write(address, &value)?;
-        call.tracee.write_int(length, value.len() as i32).map(|()| Action::Return(0))
+        write_value(call, value)
     }
 
     /// Handles `ioctl` on an Internet socket, which asks about the socket's queues or about network

@@ -12,6 +12,7 @@ use super::table::Handle;
 use crate::Rules;
 use crate::linux::kernel::Kernel;
 use crate::network::{Family, IpHeader, Options, SendOptions};
+use crate::output::Denied;
 
 /// What the `options` of a socket say about its datagrams to `to`. A dual-stack socket uses the
 /// options of IPv4 for an IPv4 destination.
@@ -109,6 +110,22 @@ impl Kernel {
         self.rules >= Rules::V5
             && matches!(self.family_of(socket), Family::Ipv4 | Family::Ipv6)
             && self.stack().socket(socket.id).is_datagram()
+    }
+
+    /// Fails if the UDP `socket` is to send to the broadcast address `to`. The network has no
+    /// broadcast, so even a socket with `SO_BROADCAST` gets an error.
+    pub(super) fn refuse_broadcast(&mut self, socket: &Handle, to: SocketAddr) -> Result<()> {
+        if self.rules < Rules::V6 || !self.has_send_options(socket) {
+            return Ok(());
+        }
+        let SocketAddr::V4(to) = to else { return Ok(()) };
+        if !self.network_devices().iter().any(|device| device.is_broadcast(*to.ip())) {
+            return Ok(());
+        } else if !self.stack().socket(socket.id).options.may_broadcast {
+            return Err(Errno::EACCES);
+        }
+        self.note_denial(Denied::Call("sendto"));
+        Err(Errno::ENETUNREACH)
     }
 
     /// The options of a send with the control `messages`, to `to` or else to the socket's peer.
