@@ -21,6 +21,10 @@ pub(super) enum Content {
     Computed(fn(&mut Kernel) -> String),
 }
 
+fn buffer_max(kernel: &mut Kernel) -> String {
+    format!("{}\n", kernel.buffer_request_max())
+}
+
 pub(super) const MOUNTS: &str = "\
 /dev/sda1 / ext4 rw,noatime 0 0
 proc /proc proc rw 0 0
@@ -64,9 +68,9 @@ pub(super) const MACHINE_FILES: &[(&str, Content)] = &[
     ("/proc/sys/kernel/random/entropy_avail", Fixed("256\n")),
     ("/proc/sys/kernel/random/uuid", Computed(random_uuid)),
     ("/proc/sys/kernel/threads-max", Fixed("65536\n")),
-    ("/proc/sys/net/core/rmem_max", Fixed("212992\n")),
+    ("/proc/sys/net/core/rmem_max", Computed(buffer_max)),
     ("/proc/sys/net/core/somaxconn", Fixed("4096\n")),
-    ("/proc/sys/net/core/wmem_max", Fixed("212992\n")),
+    ("/proc/sys/net/core/wmem_max", Computed(buffer_max)),
     ("/proc/sys/net/ipv4/ip_local_port_range", Fixed("32768\t60999\n")),
     ("/proc/sys/net/ipv4/tcp_fastopen", Fixed("0\n")),
     ("/proc/sys/net/ipv6/bindv6only", Fixed("0\n")),
