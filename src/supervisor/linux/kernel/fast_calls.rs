@@ -5,8 +5,9 @@ use nix::libc;
 
 use super::Kernel;
 use super::futex::ANY_BIT;
-use super::thread::{Event, Id, Syscall, Wait};
+use super::thread::{Id, Syscall};
 use crate::linux::shim::{Entry, FastPathBudget};
+use crate::linux::vdso_layout::WAITERS_MAX;
 use crate::output::Stream;
 
 /// The numbers of stops at one system call after which the tracer tries to patch it.
@@ -44,14 +45,11 @@ impl Kernel {
                 && !self.awaits_write_to_preempt()
                 && !(stream == Stream::Stdout && self.observes_stdout())
         };
-        let futex = |(call, wait): &(Syscall, Wait)| match wait.event {
-            Event::Futex { address, .. } if call.process == thread.process => Some(address),
-            _ => None,
-        };
-        let waits = self.tasks.threads.values().filter_map(|other| other.waiting.as_ref());
+        // One further waiter tells the shim that there are too many.
+        let waiters = self.tasks.threads.futex_waiters_in(thread.process).take(WAITERS_MAX + 1);
         let budget = FastPathBudget {
             streams: [may_capture(1, Stream::Stdout), may_capture(2, Stream::Stderr)],
-            waiters: waits.filter_map(futex).collect(),
+            waiters: waiters.map(|waiter| waiter.address).collect(),
             ..self.scheduler.fast_path_budget(thread)
         };
         self.shim.allow(&budget);

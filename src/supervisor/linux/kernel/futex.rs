@@ -2,7 +2,6 @@
 
 use nix::errno::Errno;
 use nix::{Result, libc};
-use seedbed_support::sorting::CompactSort;
 
 use super::Kernel;
 use super::thread::{Action, Event, Id, Syscall, Wait};
@@ -62,20 +61,6 @@ impl Kernel {
         Ok(self.wait_or(call, wait, (-libc::ETIMEDOUT).into()))
     }
 
-    fn futex_waiters(&self, process: Id, futex: u64, bits: u32, count: usize) -> Vec<Id> {
-        let mut waiters = Vec::new();
-        for (call, wait) in self.tasks.threads.values().flat_map(|thread| &thread.waiting) {
-            if let Event::Futex { address, bitset } = wait.event
-                && (call.process, address) == (process, futex)
-                && bitset & bits != 0
-            {
-                waiters.push(call);
-            }
-        }
-        waiters.compact_sort_by_key(|call| call.began);
-        waiters.iter().take(count).map(|call| call.thread).collect()
-    }
-
     pub(super) fn futex_wake(
         &mut self,
         process: Id,
@@ -83,7 +68,7 @@ impl Kernel {
         bits: u32,
         count: usize,
     ) -> Result<usize> {
-        let waiters = self.futex_waiters(process, futex, bits, count);
+        let waiters = self.tasks.threads.futex_queue(process, futex, bits, count);
         for waiter in &waiters {
             if let Some((waiting_call, _)) = self.thread(*waiter)?.waiting.take() {
                 waiting_call.answer(0)?;
@@ -93,7 +78,7 @@ impl Kernel {
     }
 
     fn futex_requeue(&mut self, call: &Syscall, from: u64, to: u64, count: usize) -> Result<usize> {
-        let waiters = self.futex_waiters(call.process, from, ANY_BIT, count);
+        let waiters = self.tasks.threads.futex_queue(call.process, from, ANY_BIT, count);
         for waiter in &waiters {
             if let Some((_, wait)) = &mut self.thread(*waiter)?.waiting
                 && let Event::Futex { address, .. } = &mut wait.event
@@ -109,14 +94,16 @@ impl Kernel {
     /// Shared memory may have another address in each process, so addresses can't be compared. At
     /// worst, a wake-up is spurious.
     pub(super) fn wake_other_processes(&mut self, process: Id) -> Result<()> {
-        let has_changed = |(call, wait): &mut (Syscall, Wait)| {
+        let has_changed = |(call, _): &mut (Syscall, Wait)| {
             let [address, _, expected, ..] = call.arguments();
-            matches!(wait.event, Event::Futex { .. })
-                && call.tracee.read_int(address) != Ok(expected as i32)
+            call.tracee.read_int(address) != Ok(expected as i32)
         };
-        let others = self.tasks.threads.values_mut().filter(|thread| thread.process != process);
-        let mut woken = others.filter_map(|thread| thread.waiting.take_if(has_changed));
-        woken.try_for_each(|(call, _)| call.answer(0))
+        for waiter in Vec::from_iter(self.tasks.threads.futex_waiters_outside(process)) {
+            if let Some((call, _)) = self.thread(waiter.thread)?.waiting.take_if(has_changed) {
+                call.answer(0)?;
+            }
+        }
+        Ok(())
     }
 }
 

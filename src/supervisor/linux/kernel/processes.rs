@@ -143,6 +143,13 @@ impl Kernel {
             return Ok(Action::wait_for(Event::Alone));
         }
         sys::resume(call.tracee.0, 0)?;
+        // `reap` would make Linux look at all threads.
+        if call.thread != call.process
+            && let Ok(status) = sys::wait_for(call.tracee.0)
+            && !libc::WIFSTOPPED(status)
+        {
+            self.note_death(call.tracee.0, status)?;
+        }
         self.reap(call.thread).map(|()| Action::Pass)
     }
 
@@ -159,7 +166,9 @@ impl Kernel {
     }
 
     pub(super) fn note_death(&mut self, real: Pid, status: i32) -> Result<()> {
-        self.tasks.threads.retain(|_, thread| thread.tracee.0 != real);
+        if let Some(thread) = self.tasks.threads.with_real_id(real) {
+            self.tasks.threads.remove(thread);
+        }
         let ended = self.tasks.processes.extract_if(.., |_, process| process.real == real).next();
         let Some((id, Process { parent, group, .. })) = ended else { return Ok(()) };
         self.children.shared_state.processes().remove(&real);

@@ -36,9 +36,11 @@ impl Kernel {
     /// Marks the robust futexes that `thread` holds, or without one all threads of `process`, as
     /// abandoned, and wakes their waiters. The threads must be about to end.
     pub(super) fn release_robust_futexes(&mut self, process: Id, thread: Option<Id>) {
-        let dying =
-            self.tasks.threads_of(process).filter(|(id, _)| thread.is_none_or(|it| it == **id));
-        for (id, tracee) in Vec::from_iter(dying.map(|(id, thread)| (*id, thread.tracee))) {
+        let dying = match thread {
+            Some(id) => Vec::from_iter(self.tasks.threads.get_key_value(&id)),
+            None => Vec::from_iter(self.tasks.threads_of(process)),
+        };
+        for (id, tracee) in Vec::from_iter(dying.into_iter().map(|(id, it)| (*id, it.tracee))) {
             for futex in listed_futexes(tracee) {
                 let Ok(value) = tracee.read_value::<u32>(futex) else { continue };
                 if value & FUTEX_TID_MASK == id.cast_unsigned() {

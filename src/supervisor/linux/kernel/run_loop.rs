@@ -38,10 +38,7 @@ impl Kernel {
             self.update_sockets()?;
             self.expire_timers()?;
             self.interrupt_waits()?;
-            ready.clear();
-            ready.extend(
-                self.tasks.threads.keys().filter(|id| self.is_ready(&self.tasks.threads[id])),
-            );
+            self.find_ready(&mut ready);
             if !ready.is_empty() {
                 let horizon = match ready[..] {
                     [only] => self.next_wake(Some(only)).unwrap_or(Time::MAX),
@@ -52,8 +49,8 @@ impl Kernel {
             } else if self
                 .tasks
                 .threads
-                .values()
-                .any(|thread| thread.priority == Priority::OverCpuLimit)
+                .unindexed()
+                .any(|(_, thread)| thread.priority == Priority::OverCpuLimit)
             {
                 self.clock.advance_to(self.clock.now() + OVER_LIMIT_DELAY);
                 reset_priority(&mut self.tasks.threads, Priority::OverCpuLimit);
@@ -69,6 +66,16 @@ impl Kernel {
             }
         }
         Ok(None)
+    }
+
+    /// Fills `ready` with the threads that are ready, in ascending order.
+    fn find_ready(&mut self, ready: &mut Vec<Id>) {
+        self.tasks.threads.update_indexes(&self.clock);
+        ready.clear();
+        ready.extend_from_slice(self.tasks.threads.indexed_ready());
+        for (id, _) in self.tasks.threads.unindexed().filter(|(_, thread)| self.is_ready(thread)) {
+            ready.insert(ready.partition_point(|other| other < id), *id);
+        }
     }
 
     pub(super) fn note_activity(&mut self) {
@@ -96,7 +103,7 @@ impl Kernel {
                 self.tasks.find_zombie(call.process, *selector).is_some()
                     || !self.tasks.has_child(call.process, *selector)
             }
-            Event::Alone => self.tasks.threads_of(call.process).count() == 1,
+            Event::Alone => self.tasks.threads_of(call.process).nth(1).is_none(),
             Event::Acknowledged(socket) => !self.lingers(*socket),
             Event::Writer(pipe) => locks::has_writer(pipe),
             Event::Release { count } => self.releases > *count,
@@ -104,10 +111,12 @@ impl Kernel {
         }
     }
 
-    /// The earliest deadline of a timer, or of a thread other than `except`.
+    /// The earliest deadline of a timer, or of a thread other than `except`. No thread but that one
+    /// may have been ready at the last `find_ready`.
     fn next_wake(&self, except: Option<Id>) -> Option<Time> {
-        let threads = self.tasks.threads.iter().filter(|(id, _)| Some(**id) != except);
-        threads.filter_map(|(_, thread)| thread.wake(&self.clock)).chain(self.next_timer()).min()
+        let threads = self.tasks.threads.unindexed().filter(|(id, _)| Some(**id) != except);
+        let wakes = threads.filter_map(|(_, thread)| thread.wake(&self.clock));
+        wakes.chain(self.tasks.threads.indexed_deadline()).chain(self.next_timer()).min()
     }
 
     /// Runs the thread `id` for one time slice.

@@ -2,11 +2,10 @@
 //!
 //! It makes no system call. `run_loop` tells it what the threads do, and carries out its decisions.
 
-use std::collections::BTreeMap;
-
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
+use super::tasks::Threads;
 use super::thread::{Event, Id, Polling, Priority, Thread, Wait};
 use crate::Rules;
 use crate::linux::clock::Clock;
@@ -62,8 +61,6 @@ pub(super) enum Iteration {
     Computes,
 }
 
-type Threads = BTreeMap<Id, Thread>;
-
 /// The state of a time slice, which lasts from the scheduler's choice of a thread until its next
 /// choice.
 #[derive(Clone, Default)]
@@ -91,11 +88,13 @@ pub(super) struct Scheduler {
     last_activity: Time,
 }
 
-/// Gives the normal priority to all `threads` that have `priority`.
+/// Gives the normal priority to all `threads` that have another `priority`.
 pub(super) fn reset_priority(threads: &mut Threads, priority: Priority) {
-    for thread in threads.values_mut().filter(|thread| thread.priority == priority) {
-        thread.priority = Priority::Normal;
-    }
+    threads.change_unindexed(&mut |thread| {
+        if thread.priority == priority {
+            thread.priority = Priority::Normal;
+        }
+    });
 }
 
 impl Scheduler {
@@ -109,27 +108,19 @@ impl Scheduler {
         reset_priority(threads, Priority::Low);
     }
 
-    /// Asserts what holds between two time slices.
-    fn assert_invariants(&self, threads: &Threads) {
-        assert!(self.brief_waits <= BRIEF_WAITS_MAX, "the shim has exceeded its sleeps");
-        for Thread { waiting, unhandled, spin, priority, held_by, .. } in threads.values() {
-            let places = [waiting.is_some(), unhandled.is_some(), spin.is_some()];
-            assert!(places.into_iter().filter(|it| *it).count() <= 1, "a thread is in two places");
-            let is_preempted = matches!(priority, Priority::Preempted { .. });
-            assert!(!is_preempted || waiting.is_none(), "a thread is preempted while it waits");
-            assert!(held_by.is_none() || waiting.is_none(), "a thread waits during its `vfork`");
-        }
-    }
-
-    /// Draws one of the `ready` threads, and begins its time slice. No other thread gets ready by
-    /// itself before `horizon`.
+    /// Draws one of the `ready` threads, which are in ascending order, and begins its time slice.
+    /// No other thread gets ready by itself before `horizon`.
     pub fn choose(&mut self, threads: &Threads, ready: &mut Vec<Id>, horizon: Time) -> Id {
-        self.assert_invariants(threads);
+        assert!(self.brief_waits <= BRIEF_WAITS_MAX, "the shim has exceeded its sleeps");
         let last =
             std::mem::replace(&mut self.slice, TimeSlice { horizon, ..TimeSlice::default() });
         let is_normal = |id: &Id| threads[id].priority == Priority::Normal;
         if !last.has_polled && last.calls < SLICE_CALLS && ready.iter().any(is_normal) {
-            ready.retain(is_normal);
+            for (id, _) in threads.unindexed().filter(|(id, _)| !is_normal(id)) {
+                if let Ok(position) = ready.binary_search(id) {
+                    ready.remove(position);
+                }
+            }
         }
         match ready[..] {
             [only] => only,
@@ -139,14 +130,14 @@ impl Scheduler {
 
     /// Decides whether the clock jumps within this step, now that all `threads` wait.
     pub fn grants_brief_wait(&mut self, threads: &Threads, clock: &Clock) -> bool {
-        let is_brief = |thread: &Thread| match (thread.wake(clock), &thread.waiting) {
+        let is_brief = |(_, thread): (&Id, &Thread)| match (thread.wake(clock), &thread.waiting) {
             (Some(wake), Some((call, _))) => wake - call.began <= BRIEF_WAIT,
             (Some(wake), None) if matches!(thread.priority, Priority::Preempted { .. }) => {
                 wake - clock.now() <= BRIEF_PREEMPTION
             }
             _ => false,
         };
-        let is_granted = self.brief_waits < BRIEF_WAITS_MAX && threads.values().any(is_brief);
+        let is_granted = self.brief_waits < BRIEF_WAITS_MAX && threads.unindexed().any(is_brief);
         self.brief_waits += u32::from(is_granted);
         is_granted
     }
@@ -154,10 +145,7 @@ impl Scheduler {
     /// Notes that the program has had input or output, which ends the pauses of polling threads.
     pub fn note_activity(&mut self, threads: &mut Threads, now: Time) {
         self.last_activity = now;
-        for thread in threads.values_mut() {
-            thread.polling.burst = 0;
-            thread.polling.paused_until = Time::ZERO;
-        }
+        threads.end_pauses();
     }
 
     pub fn count_call(&mut self) {

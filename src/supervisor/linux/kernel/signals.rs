@@ -166,7 +166,7 @@ impl Kernel {
             let waiting = thread.waiting.as_ref().filter(|_| thread.may_have_signal);
             waiting.is_some_and(|(call, wait)| !self.has_happened(call, &wait.event))
         };
-        let signalled = self.tasks.threads.iter().filter(|(_, thread)| is_signalled(thread));
+        let signalled = self.tasks.threads.unindexed().filter(|(_, thread)| is_signalled(thread));
         for id in signalled.map(|(id, _)| *id).collect::<Vec<_>>() {
             let thread = self.thread(id)?;
             thread.may_have_signal = false;

@@ -1,9 +1,12 @@
 //! The threads and processes of a program, by their virtual ids, and the tree that they form.
 
+mod threads;
+
 use std::collections::BTreeMap;
 
 use super::process::Process;
 use super::thread::{Event, Id, Thread, Wait};
+pub(super) use threads::Threads;
 
 /// The id of the process that orphans see as their parent.
 pub(super) const INIT: Id = 1;
@@ -20,7 +23,7 @@ pub(super) struct Zombie {
 
 /// The threads, the processes and the zombies of one program.
 pub(super) struct Tasks {
-    pub threads: BTreeMap<Id, Thread>,
+    pub threads: Threads,
     pub processes: BTreeMap<Id, Process>,
     pub zombies: Vec<Zombie>,
     /// The id of the program's first process, whose end is the program's end.
@@ -39,9 +42,11 @@ impl Tasks {
     /// Asserts what holds between two steps of a program that has not failed.
     pub fn assert_invariants(&self) {
         assert!(self.processes.contains_key(&self.root), "the first process has ended unnoticed");
-        for (id, thread) in &self.threads {
+        for id in self.threads.keys().next().into_iter().chain(self.threads.keys().next_back()) {
             assert!((self.root..=self.last_id).contains(id), "a thread's id was never given out");
-            assert!(self.processes.contains_key(&thread.process), "a thread outlives its process");
+        }
+        for process in self.threads.processes() {
+            assert!(self.processes.contains_key(process), "a thread outlives its process");
         }
         for Zombie { id, .. } in &self.zombies {
             assert!(!self.processes.contains_key(id), "a zombie is still running");
@@ -49,7 +54,7 @@ impl Tasks {
     }
 
     pub fn threads_of(&self, process: Id) -> impl Iterator<Item = (&Id, &Thread)> {
-        self.threads.iter().filter(move |(_, thread)| thread.process == process)
+        self.threads.of_process(process)
     }
 
     /// Whether `selector`, the first argument of a `kill` or `waitpid` by the process `caller`,
@@ -63,10 +68,12 @@ impl Tasks {
     }
 
     pub fn forget_threads(&mut self, process: Id) {
-        self.threads.retain(|_, thread| thread.process != process);
-        for thread in self.threads.values_mut() {
-            thread.held_by.take_if(|child| *child == process);
+        for id in Vec::from_iter(self.threads_of(process).map(|(id, _)| *id)) {
+            self.threads.remove(id);
         }
+        self.threads.change_unindexed(&mut |thread| {
+            thread.held_by.take_if(|child| *child == process);
+        });
     }
 
     /// The nearest subreaper among the process `id` and its ancestors, or else `INIT`.
@@ -107,7 +114,7 @@ impl Tasks {
     /// Whether the child of a `vfork` shares its parent's memory, and so would run into the
     /// parent's breakpoints.
     pub fn has_shared_code(&self) -> bool {
-        self.threads.values().any(|thread| thread.held_by.is_some())
+        self.threads.unindexed().any(|(_, thread)| thread.held_by.is_some())
     }
 
     /// Whether the program has a second thread that does not merely wait for a child.
@@ -116,6 +123,6 @@ impl Tasks {
             thread.held_by.is_some()
                 || matches!(thread.waiting, Some((_, Wait { event: Event::Child(_), .. })))
         };
-        self.threads.values().filter(|thread| !waits_for_child(thread)).count() > 1
+        self.threads.values().filter(|thread| !waits_for_child(thread)).nth(1).is_some()
     }
 }

@@ -103,6 +103,16 @@ impl Thread {
         }
     }
 
+    /// Asserts what holds between two time slices.
+    pub fn assert_invariants(&self) {
+        let Thread { waiting, unhandled, spin, priority, held_by, .. } = self;
+        let places = [waiting.is_some(), unhandled.is_some(), spin.is_some()];
+        assert!(places.into_iter().filter(|it| *it).count() <= 1, "a thread is in two places");
+        let is_preempted = matches!(priority, Priority::Preempted { .. });
+        assert!(!is_preempted || waiting.is_none(), "a thread is preempted while it waits");
+        assert!(held_by.is_none() || waiting.is_none(), "a thread waits during its `vfork`");
+    }
+
     /// Whether the thread may not run at the time `now`, whatever it waits for.
     pub fn is_barred(&self, now: Time) -> bool {
         let is_preempted = match self.priority {
