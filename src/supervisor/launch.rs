@@ -37,7 +37,8 @@ pub enum Rules {
     /// with their control messages and options.
     V5,
     /// The sixth revision. A file has one identity in a run, and sockets have the buffers, the
-    /// timeouts and the options of Linux.
+    /// timeouts and the options of Linux. A thread too many ends the program with
+    /// [`Failure::ThreadLimit`](crate::Failure::ThreadLimit).
     V6,
 }
 

@@ -126,6 +126,8 @@ pub enum Failure {
     RetryLoop(&'static str),
     /// The program made more than this number of system calls.
     CallLimit(u64),
+    /// The program tried to have more than this number of threads, in all its processes.
+    ThreadLimit(usize),
 }
 
 impl Failure {
@@ -155,6 +157,7 @@ impl Failure {
                 | Self::Starvation(_)
                 | Self::RetryLoop(_)
                 | Self::CallLimit(_)
+                | Self::ThreadLimit(_)
         )
     }
 
@@ -197,6 +200,9 @@ impl fmt::Display for Failure {
                 write!(f, "keeps retrying the unsupported system call `{call}`")
             }
             Self::CallLimit(calls) => write!(f, "makes more than {calls} system calls"),
+            Self::ThreadLimit(threads) => {
+                write!(f, "needs more threads than the supervisor's limit of {threads}")
+            }
             Self::Blocked => f.write_str(
                 "waits for something that is not simulated, such as a message queue of POSIX",
             ),

@@ -26,10 +26,13 @@ pub enum Revision {
     /// Each preemption counts its own passes, and a time slice can end in a busy loop. Logs have no
     /// colour codes.
     TimeSlices,
+    /// The supervisor has [`Rules::V6`], so a run in which a node has too many threads is
+    /// incomplete.
+    ThreadLimit,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::TimeSlices;
+    pub const LATEST: Revision = Revision::ThreadLimit;
 
     /// The supervisor's rules in this revision.
     pub fn supervisor(self) -> Rules {
@@ -39,6 +42,7 @@ impl Revision {
             Revision::SignalFiles => Rules::V3,
             Revision::OutsideWrites | Revision::Writeback => Rules::V4,
             Revision::TimeSlices => Rules::V5,
+            Revision::ThreadLimit => Rules::V6,
         }
     }
 }

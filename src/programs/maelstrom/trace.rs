@@ -64,7 +64,8 @@ fn number_of(rules: Rules) -> u8 {
         Rules::V2 => 2,
         Rules::V3 => 3,
         Rules::V4 => 4,
-        _ => 5,
+        Rules::V5 => 5,
+        _ => 6,
     }
 }
 
@@ -80,7 +81,8 @@ impl File<Plan, Run> {
             RulesMarker::Current if self.supervisor_revision < Some(4) => Revision::SignalFiles,
             RulesMarker::Current if !self.has_writeback => Revision::OutsideWrites,
             RulesMarker::Current if self.supervisor_revision < Some(5) => Revision::Writeback,
-            RulesMarker::Current => Revision::TimeSlices,
+            RulesMarker::Current if self.supervisor_revision < Some(6) => Revision::TimeSlices,
+            RulesMarker::Current => Revision::ThreadLimit,
         };
         match self.supervisor_revision.filter(|it| *it != number_of(revision.supervisor())) {
             Some(other) => Err(format!("the trace is damaged: it can't be of revision {other}")),

@@ -12,7 +12,7 @@ use seedbed_programs::harness::test::Test;
 use seedbed_programs::servers;
 use seedbed_programs::servers::cluster::{Cluster, Source};
 use seedbed_support::progress::Progress;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::clusters::{store, with_file};
 use crate::common::{Folder, SMALL, test_of};
@@ -122,7 +122,12 @@ fn a_new_run_has_signalfd_and_a_stored_trace_keeps_its_rules() {
     folder.expect(&replay("new.json"), 0, "no property is violated");
 
     let mut trace = folder.json("new.json");
-    assert_eq!(trace.as_object_mut().unwrap().remove("supervisor_revision"), Some(json!(5)));
+    assert_eq!(std::mem::replace(&mut trace["supervisor_revision"], 5.into()), 6);
+    folder.write("fifth.json", &trace.to_string());
+    folder.expect("shrink fifth.json --out small.json -- ./self node echo mumbles", 0, "shrunk");
+    assert_eq!(folder.json("small.json")["supervisor_revision"], 5);
+
+    trace.as_object_mut().unwrap().remove("supervisor_revision");
     trace["program_trace_version"] = 3.into();
     folder.write("old.json", &trace.to_string());
     folder.expect(&replay("old.json"), 3, "unsupported system call `signalfd4`");

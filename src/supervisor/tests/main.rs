@@ -58,6 +58,8 @@ mod sync_points;
 #[cfg(supervised)]
 mod table;
 #[cfg(supervised)]
+mod threads;
+#[cfg(supervised)]
 mod vdso;
 
 /// Stands for all tests of this program, which compile only where the supervisor does.

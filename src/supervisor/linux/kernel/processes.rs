@@ -49,6 +49,10 @@ impl Kernel {
         };
         let has = |flag: i32| flags & flag as u64 != 0;
         if self.tasks.threads.len() >= THREADS_MAX {
+            // Linux allows more, so a failure after the error would be no fault of the program.
+            if self.rules >= Rules::V6 {
+                self.failure.get_or_insert(Failure::ThreadLimit(THREADS_MAX));
+            }
             return Err(Errno::EAGAIN);
         }
         if !has(libc::CLONE_THREAD) {
