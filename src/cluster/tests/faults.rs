@@ -205,7 +205,7 @@ fn a_slow_link_delays_packets_and_loses_none() {
 #[ignore = "slow"]
 #[should_panic = "script -> s1 (lost): deposit"]
 fn a_request_that_a_reset_overtakes_is_listed_as_lost() {
-    // The request travels for a second, and only a reset in that time fails the script.
+    // The request travels for a second, and only a reset late in that time fails the script.
     let cluster = counter().latency(SECOND).latency_distribution(LatencyDistribution::Constant);
     let cluster = cluster.faults([Fault::Reset]).duration(6 * SECOND).fault_interval(3 * SECOND);
     let cluster = cluster.script(async |_| {
@@ -213,7 +213,7 @@ fn a_request_that_a_reset_overtakes_is_listed_as_lost() {
             let begin = Instant::now();
             _ = stream.write_all(b"deposit").await;
             _ = stream.read_u8().await;
-            assert!(!(SECOND / 100..SECOND).contains(&begin.elapsed()));
+            assert!(!(SECOND / 2..SECOND).contains(&begin.elapsed()));
         }
     });
     cluster.simulate(0..20).assert_holds();
