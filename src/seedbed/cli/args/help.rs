@@ -136,6 +136,7 @@ const PAGES: [Page; 20] = [
                 "Faults",
                 &[
                     "file-system",
+                    "one-file-system",
                     "no-power-loss",
                     "no-disk-errors",
                     "disk-errors",
