@@ -44,8 +44,8 @@ pub struct CrashOptions {
     /// What a power loss may undo. `posix` also tries all that `journaled` does
     #[arg(long, value_enum, value_name = "MODEL", default_value = "posix")]
     file_system: FileSystem,
-    /// Puts `/tmp` on the file system of the folder. By default it is another one, with a journal
-    /// of its own, and a rename or a hard link between the two fails with `EXDEV`
+    /// Puts `/tmp` on the file system of the folder. By default it is another one, so a rename
+    /// between the two fails with `EXDEV`
     #[arg(long)]
     one_file_system: bool,
     /// Tries only crashes
