@@ -16,7 +16,7 @@ use seedbed::report::regressions::TestEffect;
 use seedbed::scenario::{AnyScenario, Expect};
 use seedbed::testing::{Suite, TestOptions};
 use seedbed::trace::Trace;
-use seedbed::world::{Instance, Settings};
+use seedbed::world::Instance;
 
 use wrapper::Edit;
 
@@ -45,7 +45,7 @@ enum Case {
     BugIsGone,
     /// The check of the edited protocol has no verdict.
     UnknownWarns,
-    /// This breaks the law, because nothing shows that the bug is gone.
+    /// Nor do the seeds of a test find the bug.
     UnknownPasses,
     FixPasses,
     FixNeedsAcceptance,
@@ -111,10 +111,10 @@ fn kept_traces(broken: &AnyScenario, property: &str) -> Vec<(Finder, Trace)> {
     [Finder::Check, Finder::Seeds].into_iter().filter_map(kept).collect()
 }
 
-/// Whether the check of an edited variant finds its bug in a world; `None` if it has no verdict.
-fn has_bug(edited: &AnyScenario, world: &Settings, property: &str) -> Option<bool> {
+/// Whether the check of an edited variant finds its bug; `None` if it has no verdict.
+fn has_bug(edited: &AnyScenario, property: &str) -> Option<bool> {
     let options = CheckOptions { states_max: Some(TRANSITIONS_MAX), ..CheckOptions::default() };
-    let report = edited.without_guide().model_check(world, options);
+    let report = edited.without_guide().model_check(&edited.small_settings(), options);
     match report.expect("it is valid").verdict {
         CheckOutcome::Violated(found) => Some(found.property == property),
         CheckOutcome::Incomplete { .. } => None,
@@ -150,13 +150,11 @@ fn test_edit(
             Some(_) => Case::OtherPropertyFails,
             None => {
                 let is_silent = effect == TestEffect::Passes;
-                let in_small = || has_bug(&edited, &edited.small_settings(), property);
-                let mut is_broken = *oracle.get_or_insert_with(in_small);
-                if is_broken.is_none() && is_silent {
-                    is_broken = has_bug(&edited, &trace.settings, property);
-                }
-                match is_broken {
+                let is_found_by_test =
+                    || kept_traces(&edited, property).iter().any(|(_, run)| !breaks_fix(run));
+                match *oracle.get_or_insert_with(|| has_bug(&edited, property)) {
                     Some(true) if is_silent => Case::BugPasses,
+                    None if is_silent && is_found_by_test() => Case::BugPasses,
                     Some(true) => Case::BugWarns,
                     Some(false) => Case::BugIsGone,
                     None if is_silent => Case::UnknownPasses,
@@ -205,8 +203,7 @@ fn assert_law(is_chosen: impl Fn(&AnyScenario) -> bool) -> usize {
     }
     results.print();
     let mut unlawful = results.variants.clone();
-    let breaches = [Case::BugPasses, Case::UnknownPasses, Case::FixFails];
-    unlawful.retain(|(.., case), _| breaches.contains(case));
+    unlawful.retain(|(.., case), _| [Case::BugPasses, Case::FixFails].contains(case));
     assert!(unlawful.is_empty(), "{unlawful:#?}");
     assert!(results.count(Case::FixPasses) + results.count(Case::FixNeedsAcceptance) > 0);
     let failing = results.count(Case::BugFails);

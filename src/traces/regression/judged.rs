@@ -44,7 +44,8 @@ fn decides(worlds: &[&World], index: usize) -> bool {
             let is_triggered = worlds.iter().any(|world| world.system.skips(index).is_none());
             let goal = Goal::all(instance).find(|goal| goal.index == index);
             let goal = goal.map(|goal| worlds.iter().copied().fold(goal, Goal::after));
-            is_triggered && goal.is_some_and(|goal| goal.is_reached_after(last))
+            // A continuation is no evidence: it is not recorded, so an edit may have changed it.
+            is_triggered && goal.is_some_and(|goal| !goal.is_open && !goal.is_persistence)
         }
         // No finite run shows that a mark comes again and again, or stays reachable.
         Kind::Liveness(Liveness::InfinitelyOften(_) | Liveness::AlwaysReachable(_)) => false,

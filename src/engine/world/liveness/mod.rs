@@ -186,14 +186,6 @@ impl Goal {
         }
     }
 
-    /// Whether a run with this last world has reached the goal, or does so if it goes on fairly.
-    pub fn is_reached_after(self, last: &World) -> bool {
-        if !self.is_open && !self.is_persistence {
-            return true;
-        }
-        self.can_follow(&last.system.instance) && matches!(self.outlook(last), Outlook::Reached)
-    }
-
     /// Whether a run is continued for this goal.
     pub(crate) fn can_follow(self, instance: &Instance) -> bool {
         self.is_condition()
