@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::connection::{Connection, State};
-use super::datagrams::memory_of;
 use super::options::{Options, SendOptions};
 use super::packet::{Error, IpHeader};
+use super::receive_memory::memory_of;
 use super::socket::{Datagram, Family, Mailbox, Owner, Role, Socket, SocketId};
 use super::stack::{Stack, ipv6_of};
 

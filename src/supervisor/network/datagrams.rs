@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::options::{Options, SendOptions};
+use super::options::SendOptions;
 use super::packet::{Error, Packet, Payload};
 use super::socket::{Datagram, SocketId};
 use super::stack::Stack;
@@ -17,30 +17,6 @@ pub(crate) const LOOPBACK_MTU: usize = 65_536;
 const QUEUE_MAX: usize = 1000;
 /// The most datagrams into which one send is cut: Linux's `UDP_MAX_SEGMENTS`.
 const SEGMENTS_MAX: usize = 128;
-
-/// The bytes of the receive buffer that a datagram of `length` bytes takes.
-///
-/// Linux counts the memory that it has allocated: a power of two for the payload with its headers,
-/// unless that is very small or large, and the `sk_buff`.
-pub(super) fn memory_of(length: usize, options: &Options) -> usize {
-    if !options.follows_linux {
-        return length + 512;
-    }
-    match length + 384 {
-        ..=576 => 832,
-        size @ ..=16_384 => size.next_power_of_two() + 256,
-        _ => length + 832,
-    }
-}
-
-/// Whether a receive buffer of which so many bytes are `used` takes a datagram of `length` bytes.
-pub(super) fn fits(length: usize, used: usize, options: &Options) -> bool {
-    if options.follows_linux {
-        used == 0 || used + memory_of(length, options) <= options.receive_buffer
-    } else {
-        used < options.receive_buffer
-    }
-}
 
 impl Stack {
     /// The size of the largest IP packet that reaches `to` without fragmentation.

@@ -16,6 +16,7 @@ mod connection;
 mod datagrams;
 mod options;
 mod packet;
+mod receive_memory;
 mod socket;
 mod stack;
 

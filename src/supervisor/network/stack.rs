@@ -5,8 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
 use super::connection::{Connection, Context, State};
-use super::datagrams::{fits, memory_of};
 use super::packet::{Error, IpHeader, Packet, Payload, Segment};
+use super::receive_memory::{fits, memory_of};
 use super::socket::{Datagram, Owner, Role, Socket, SocketId};
 use crate::time::Time;
 

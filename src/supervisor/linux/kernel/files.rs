@@ -15,19 +15,16 @@ use nix::sys::time::TimeValLike;
 use nix::unistd::pipe2;
 use nix::{Result, libc};
 
+use super::buffers::{CHUNK, chunks};
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall};
 use super::{Kernel, real_proc};
 use crate::Rules;
 use crate::identity::Identity;
-use crate::linux::abi::{Iovec, Msghdr};
+use crate::linux::abi::Msghdr;
 use crate::output::{Capture, Stream};
 use crate::time::{MICROSECOND, Time};
 
-/// The most bytes that are copied from or to a program at once.
-pub(super) const CHUNK: usize = 1 << 16;
-/// The most bytes that Linux transfers in one call.
-const TRANSFER_MAX: u64 = 0x7fff_f000;
 /// The bytes that the pipe of stdin holds.
 pub(super) const INPUT_CAPACITY: usize = 8192;
 const ZERO_DEVICE: u64 = makedev(1, 5);
@@ -104,30 +101,6 @@ impl Streams {
         let output = self.outputs.iter().find(|(_, pipe)| identity(pipe) == identity(file));
         output.map(|(stream, _)| *stream)
     }
-}
-
-/// The addresses and lengths of a call's buffers, in chunks, without what it has written already.
-pub(super) fn chunks(call: &Syscall) -> Result<impl Iterator<Item = (u64, usize)> + use<>> {
-    let [_, address, count, ..] = call.arguments();
-    let buffers = match call.number() {
-        libc::SYS_readv | libc::SYS_writev | libc::SYS_preadv => {
-            call.tracee.read_iovecs(address, count)?
-        }
-        libc::SYS_sendmsg => {
-            let header: Msghdr = call.tracee.read_value(address)?;
-            call.tracee.read_iovecs(header.iov, header.iovlen)?
-        }
-        _ => vec![Iovec { base: address, len: count }],
-    };
-    let mut to_skip = call.written as u64;
-    Ok(buffers.into_iter().flat_map(move |Iovec { base: address, len }| {
-        let length = len.min(TRANSFER_MAX);
-        let skipped = to_skip.min(length);
-        to_skip -= skipped;
-        let chunk =
-            move |offset| (address.wrapping_add(offset), CHUNK.min((length - offset) as usize));
-        (skipped..length).step_by(CHUNK).map(chunk)
-    }))
 }
 
 /// Writes the rest of the buffers of `call` to the non-blocking `file`. Fails with `EAGAIN` if they

@@ -10,6 +10,7 @@
 mod address_space;
 mod attribute_requests;
 mod breakpoint_stops;
+mod buffers;
 mod busy_loops;
 mod changes;
 mod chroot;

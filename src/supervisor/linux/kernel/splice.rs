@@ -10,8 +10,8 @@ use nix::poll::PollFlags;
 use nix::sys::uio::{pread, pwrite};
 use nix::unistd::{Whence, lseek, read, write};
 
+use super::buffers::CHUNK;
 use super::descriptors::File;
-use super::files::CHUNK;
 use super::network::Handle;
 use super::process::SignalInfo;
 use super::thread::{Action, Event, Syscall};

@@ -22,7 +22,7 @@ use crate::identity::Identity;
 use crate::linux::arch::libc::*;
 use crate::linux::injection::with_thread;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::files::chunks;
+use crate::linux::kernel::buffers::chunks;
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::linux::tracer_error::TracerResult;
 use crate::namespace::PrivateFiles;

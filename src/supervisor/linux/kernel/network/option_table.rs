@@ -11,27 +11,27 @@ use crate::network::{Family, Socket};
 
 /// The protocol of a socket.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Protocol {
+pub(super) enum Transport {
     Tcp,
     Udp,
     Netlink,
 }
 
-impl Protocol {
+impl Transport {
     pub fn of(socket: &Socket) -> Self {
         match socket.family {
-            Family::Netlink { .. } => Protocol::Netlink,
-            _ if socket.is_datagram() => Protocol::Udp,
-            _ => Protocol::Tcp,
+            Family::Netlink { .. } => Transport::Netlink,
+            _ if socket.is_datagram() => Transport::Udp,
+            _ => Transport::Tcp,
         }
     }
 
     /// The level of the protocol's own options.
     pub fn level(self) -> i32 {
         match self {
-            Protocol::Tcp => SOL_TCP,
-            Protocol::Udp => SOL_UDP,
-            Protocol::Netlink => SOL_NETLINK,
+            Transport::Tcp => SOL_TCP,
+            Transport::Udp => SOL_UDP,
+            Transport::Netlink => SOL_NETLINK,
         }
     }
 }
@@ -60,7 +60,7 @@ fn number(default: i32, range: RangeInclusive<i32>) -> Support {
     Support::Number { default, range }
 }
 
-fn of_any_socket(protocol: Protocol, name: i32) -> Option<Support> {
+fn of_any_socket(protocol: Transport, name: i32) -> Option<Support> {
     Some(match name {
         SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_LINGER => Support::Shared,
         SO_SNDBUF | SO_RCVBUF | SO_RCVTIMEO | SO_SNDTIMEO | SO_BROADCAST | SO_BINDTODEVICE => {
@@ -72,7 +72,7 @@ fn of_any_socket(protocol: Protocol, name: i32) -> Option<Support> {
         SO_DONTROUTE | SO_OOBINLINE | SO_NO_CHECK | SO_DEBUG => OFF,
         SO_PRIORITY | SO_BUSY_POLL => number(0, 0..=i32::MAX),
         // Linux ignores this option for datagrams.
-        SO_RCVLOWAT if protocol != Protocol::Tcp => Support::Own,
+        SO_RCVLOWAT if protocol != Transport::Tcp => Support::Own,
         SO_RCVLOWAT => Support::Fixed(1),
         SO_PEEK_OFF | SO_INCOMING_CPU => Support::Fixed(-1),
         SO_TIMESTAMP | SO_TIMESTAMPNS | SO_TIMESTAMPING | SO_RXQ_OVFL | SO_MARK | SO_ZEROCOPY
@@ -111,7 +111,7 @@ fn of_udp(name: i32) -> Option<Support> {
     })
 }
 
-fn of_ipv4(protocol: Protocol, name: i32) -> Option<Support> {
+fn of_ipv4(protocol: Transport, name: i32) -> Option<Support> {
     Some(match name {
         IP_TOS | IP_TTL | IP_OPTIONS => Support::Own,
         IP_MTU => Support::ReadOnly,
@@ -119,10 +119,10 @@ fn of_ipv4(protocol: Protocol, name: i32) -> Option<Support> {
         IP_PKTINFO | IP_RECVTTL | IP_RECVTOS => OFF,
         // No packet has options, and no error of ICMP concerns a connection.
         IP_RECVOPTS | IP_RETOPTS => OFF,
-        IP_RECVERR if protocol == Protocol::Tcp => OFF,
+        IP_RECVERR if protocol == Transport::Tcp => OFF,
         // No socket can join a group, so nothing receives a multicast.
         IP_MULTICAST_LOOP | IP_MULTICAST_ALL => ON,
-        IP_MULTICAST_TTL if protocol == Protocol::Udp => number(1, -1..=255),
+        IP_MULTICAST_TTL if protocol == Transport::Udp => number(1, -1..=255),
         IP_RECVERR
         | IP_RECVORIGDSTADDR
         | IP_FREEBIND
@@ -130,12 +130,12 @@ fn of_ipv4(protocol: Protocol, name: i32) -> Option<Support> {
         | IP_MINTTL
         | IP_BIND_ADDRESS_NO_PORT
         | IP_UNICAST_IF => Support::Fixed(0),
-        IP_MULTICAST_IF if protocol == Protocol::Udp => Support::Own,
+        IP_MULTICAST_IF if protocol == Transport::Udp => Support::Own,
         _ => return None,
     })
 }
 
-fn of_ipv6(protocol: Protocol, name: i32) -> Option<Support> {
+fn of_ipv6(protocol: Transport, name: i32) -> Option<Support> {
     Some(match name {
         IPV6_V6ONLY | IPV6_TCLASS => Support::Own,
         IPV6_MTU => Support::ReadOnly,
@@ -145,13 +145,13 @@ fn of_ipv6(protocol: Protocol, name: i32) -> Option<Support> {
         // No packet has extension headers, and no receiver can ask for a flow label.
         IPV6_RECVHOPOPTS | IPV6_RECVRTHDR | IPV6_RECVDSTOPTS | IPV6_FLOWINFO_SEND => OFF,
         IPV6_AUTOFLOWLABEL => ON,
-        IPV6_RECVERR if protocol == Protocol::Tcp => OFF,
+        IPV6_RECVERR if protocol == Transport::Tcp => OFF,
         IPV6_MULTICAST_ALL => ON,
         IPV6_MULTICAST_LOOP => number(1, 0..=1),
-        IPV6_MULTICAST_HOPS if protocol == Protocol::Udp => number(1, -1..=255),
+        IPV6_MULTICAST_HOPS if protocol == Transport::Udp => number(1, -1..=255),
         IPV6_RECVERR | IPV6_RECVORIGDSTADDR | IPV6_RECVPATHMTU | IPV6_FLOWINFO | IPV6_FREEBIND
         | IPV6_TRANSPARENT | IPV6_MINHOPCOUNT | IPV6_UNICAST_IF => Support::Fixed(0),
-        IPV6_MULTICAST_IF if protocol == Protocol::Udp => Support::Fixed(0),
+        IPV6_MULTICAST_IF if protocol == Transport::Udp => Support::Fixed(0),
         _ => return None,
     })
 }
@@ -172,15 +172,15 @@ fn of_netlink(name: i32) -> Option<Support> {
 /// What a socket has of the option with this level and name; `None` if it lacks the option.
 pub(super) fn support_of(
     family: Family,
-    protocol: Protocol,
+    protocol: Transport,
     (level, name): (i32, i32),
 ) -> Option<Support> {
     match (level, protocol) {
         (SOL_SOCKET, _) => of_any_socket(protocol, name),
-        (SOL_TCP, Protocol::Tcp) => of_tcp(name),
-        (SOL_UDP, Protocol::Udp) => of_udp(name),
-        (SOL_NETLINK, Protocol::Netlink) => of_netlink(name),
-        (SOL_IP, Protocol::Tcp | Protocol::Udp) => of_ipv4(protocol, name),
+        (SOL_TCP, Transport::Tcp) => of_tcp(name),
+        (SOL_UDP, Transport::Udp) => of_udp(name),
+        (SOL_NETLINK, Transport::Netlink) => of_netlink(name),
+        (SOL_IP, Transport::Tcp | Transport::Udp) => of_ipv4(protocol, name),
         (SOL_IPV6, _) if family == Family::Ipv6 => of_ipv6(protocol, name),
         _ => None,
     }

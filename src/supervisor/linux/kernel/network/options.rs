@@ -8,7 +8,7 @@ use nix::errno::Errno;
 use nix::libc::*;
 use zerocopy::{FromZeros, IntoBytes};
 
-use super::option_table::{Protocol, Support, support_of};
+use super::option_table::{Support, Transport, support_of};
 use super::table::Handle;
 use super::{control, option_values};
 use crate::Rules;
@@ -174,7 +174,7 @@ fn set(
 /// Sets an option of `socket` as since `Rules::V6`, and returns the socket's new options.
 fn set_checked(socket: &Socket, call: &Syscall) -> Result<Options> {
     let [_, level, name, ..] = call.arguments().map(|argument| argument as i32);
-    let support = support_of(socket.family, Protocol::of(socket), (level, name));
+    let support = support_of(socket.family, Transport::of(socket), (level, name));
     let mut options = socket.options.clone();
     match support.ok_or(Errno::ENOPROTOOPT)? {
         Support::Shared => set(&mut options, socket.family, socket.is_datagram(), call)?,
@@ -185,7 +185,7 @@ fn set_checked(socket: &Socket, call: &Syscall) -> Result<Options> {
 
 /// The value of an option of the socket `id` as since `Rules::V6`; `None` if all rules share it.
 fn checked_value(socket: &Socket, id: SocketId, option: (i32, i32)) -> Result<Option<Vec<u8>>> {
-    let protocol = Protocol::of(socket);
+    let protocol = Transport::of(socket);
     let is_foreign = socket.family == Family::Ipv4
         && ![SOL_SOCKET, SOL_IP, protocol.level()].contains(&option.0);
     let unknown = if is_foreign { Errno::EOPNOTSUPP } else { Errno::ENOPROTOOPT };
