@@ -13,7 +13,7 @@ pub use crate::cancellation::cancel_steps_if;
 pub use crate::core_files::{CoreFile, CoreFiles, Moment};
 pub use crate::devices::{Boot, Devices};
 pub use crate::namespace::{
-    Mount, Namespace, abandon_ipc_objects, backdate_directory, times_in_directory,
+    Mount, Namespace, UNLISTED_PREFIX, abandon_ipc_objects, backdate_directory, times_in_directory,
 };
 pub use crate::output::{Denial, Denied, LineCounts};
 pub use crate::outside::OutsideFiles;
@@ -189,6 +189,13 @@ impl LocalProcess {
     /// Writes a core file of the program's first process, and returns the path of its executable.
     pub fn write_core(&self, path: &Path) -> io::Result<PathBuf> {
         self.0.write_core(path)
+    }
+
+    /// How often the supervisor has visited a thread while it searched among the program's threads;
+    /// `None` if the program has ended. Tests measure the scheduler's cost by this count, which may
+    /// differ between two runs of a seed.
+    pub fn thread_visits(&self) -> Option<u64> {
+        self.0.thread_visits()
     }
 
     /// Moves the clock to `now` unless the clock is later, and runs the program until all its

@@ -71,6 +71,10 @@ impl Supervisor {
         match *self {}
     }
 
+    pub fn thread_visits(&self) -> Option<u64> {
+        match *self {}
+    }
+
     pub fn set_clock_offset(&mut self, _offset: i64) {}
 
     pub fn set_cpu_max(&mut self, _: std::time::Duration) {}

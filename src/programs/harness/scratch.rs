@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
+use seedbed_supervisor::local::UNLISTED_PREFIX;
 use tempfile::TempDir;
 
 /// The number of attempts to remove a folder. A node that is still running may create a file while
@@ -40,8 +41,18 @@ impl Drop for Folder {
 
 /// Creates a temporary folder.
 pub fn folder() -> io::Result<Folder> {
+    folder_with_prefix(PREFIX)
+}
+
+/// Creates a temporary folder for the private files of a machine that may list the user's `TMPDIR`.
+/// No such machine finds the folder there.
+pub fn unlisted_folder() -> io::Result<Folder> {
+    folder_with_prefix(UNLISTED_PREFIX)
+}
+
+fn folder_with_prefix(prefix: &str) -> io::Result<Folder> {
     let mut folders = existing();
-    let created = TempDir::with_prefix(PREFIX)?;
+    let created = TempDir::with_prefix(prefix)?;
     let path = if cfg!(unix) { created.path().canonicalize()? } else { created.path().to_owned() };
     let _ = created.keep();
     folders.push(path.clone());

@@ -69,11 +69,15 @@ impl Examination<'_> {
             return Ok(false);
         };
         let recorded = Symptom::of(&saved.trace);
-        if recorded.resembles(&Symptom::of(&trace)) {
+        let replayed = Symptom::of(&trace);
+        let path = saved.path.display();
+        if recorded.resembles(&replayed) {
             self.outcome.status = Status::Reproduced;
+            self.outcome.notes.extend(recorded.other_output(&replayed).map(|difference| {
+                format!("{path} has other output, so it may be of another failure: {difference}")
+            }));
         } else {
             self.outcome.status = Status::OtherFailure;
-            let path = saved.path.display();
             self.outcome.notes.push(format!("{path} has recorded another failure: {recorded}"));
         }
         let is_given = self.options.replay.is_some();

@@ -3,7 +3,10 @@
 use std::fmt::{self, Display};
 
 use crate::simulation::Trace;
-use crate::simulation::run::ENDS;
+use crate::simulation::run::{ENDS, Run};
+
+/// The most bytes of a line of output that a note quotes.
+const LINE_MAX: usize = 200;
 
 /// A panic, as Rust's default hook prints it.
 struct Panic<'a> {
@@ -27,11 +30,34 @@ impl Panic<'_> {
     }
 }
 
+/// The last lines in which a `recorded` output and that of its `replay` differ, if there are any.
+fn last_difference(recorded: &str, replay: &str) -> Option<String> {
+    let shown = |line: Option<&str>| match line {
+        Some(line) if line.len() > LINE_MAX => {
+            format!("{:?}...", &line[..line.floor_char_boundary(LINE_MAX)])
+        }
+        Some(line) => format!("{line:?}"),
+        None => "no line".to_owned(),
+    };
+    let mut recorded = recorded.lines();
+    let mut replay = replay.lines();
+    loop {
+        match (recorded.next_back(), replay.next_back()) {
+            (None, None) => return None,
+            (old, new) if old == new => {}
+            (old, new) => {
+                return Some(format!("it has {} where this run has {}", shown(old), shown(new)));
+            }
+        }
+    }
+}
+
 /// What tells one failure of a test from another.
 pub struct Symptom<'a> {
     /// How the process has ended; `None` if it hangs.
     ending: Option<&'a [String]>,
     panic: Option<Panic<'a>>,
+    run: &'a Run,
 }
 
 impl Symptom<'_> {
@@ -40,6 +66,7 @@ impl Symptom<'_> {
         Symptom {
             ending: violation.map(|violation| violation.reasons.as_slice()),
             panic: Panic::first_in(&failure.run.stderr.text),
+            run: &failure.run,
         }
     }
 
@@ -49,6 +76,17 @@ impl Symptom<'_> {
                 (Some(one), Some(other)) => one.resembles(other),
                 (one, other) => one.is_none() && other.is_none(),
             }
+    }
+
+    /// How the output of `replay` differs from that of this recorded failure, if no panic tells
+    /// them apart. Only the user can judge that: an edit or another schedule changes the output of
+    /// one failure too.
+    pub fn other_output(&self, replay: &Symptom<'_>) -> Option<String> {
+        if self.panic.is_some() {
+            return None;
+        }
+        last_difference(&self.run.stderr.text, &replay.run.stderr.text)
+            .or_else(|| last_difference(&self.run.stdout.text, &replay.run.stdout.text))
     }
 }
 

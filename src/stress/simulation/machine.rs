@@ -176,7 +176,7 @@ impl<'a> Machine<'a> {
 
     fn attempt(&self, tracer: &Tracer, plan: Plan) -> Result<Record, String> {
         let cannot_start = |error| format!("it can't be started: {error}");
-        let root = scratch::folder().map_err(cannot_start)?;
+        let root = scratch::unlisted_folder().map_err(cannot_start)?;
         let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), plan.seed);
         let (outside, cores) =
             (OutsideFiles::new(root.path()), self.core_files.clone().map(CoreFiles::new));

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use tempfile::TempDir;
+
 use crate::project::Project;
 
 pub fn preemptions_reach_a_program_that_a_shell_forks_and_executes() {
@@ -90,4 +92,25 @@ pub fn native_runs_spoil_no_report_and_their_leftovers_are_named() {
     // Only a simulated process has so high an id.
     project.write("script", "mkdir work; test $$ -ge 5000000; rmdir work");
     project.run(line).expect(1, &["may have changed 1 file of your machine (work)"]);
+}
+
+pub fn a_listing_of_the_temporary_folder_has_no_private_files() {
+    let project = Project::new();
+    let script = r#"
+        cd "$TMPDIR"
+        mkdir seedbed-run-made
+        found=$(find . -mindepth 1)
+        test "$(echo $(echo "$found" | sort))" = './seedbed-output ./seedbed-run-made'
+    "#;
+    project.write("script", script);
+    let in_tmp = TempDir::new_in("/tmp").unwrap();
+    for folder in [project.path("../outside"), project.path("inside"), in_tmp.path().to_owned()] {
+        // The first folder is the user's, and the second stands for a run of another command.
+        for name in ["seedbed-output", "seedbed-run-Ab12Cd"] {
+            fs::create_dir_all(folder.join(name)).unwrap();
+        }
+        let mut shell =
+            project.shell("cargo seedbed stress --no-native --seeds 0..4 -- sh -ex script");
+        project.ended(shell.env("TMPDIR", folder).output().unwrap()).expect(0, &[]);
+    }
 }

@@ -40,6 +40,23 @@ pub fn a_replay_repeats_a_script_of_two_lines_and_tells_another_failure() {
     assert!(!other.stdout.contains("REPRODUCED"), "{}", other.stdout);
 }
 
+pub fn other_output_with_the_same_status_gets_a_note() {
+    let project = Project::new();
+    project.write("script", r#"echo "$PWD $$"; echo a row is lost >&2; echo failed >&2; exit 1"#);
+    let found = project.run("cargo seedbed stress --no-native --seeds 0 -- sh script");
+    let found = found.expect(1, &[]);
+    let same = project.run(found.after("replay:")).expect(1, &["REPRODUCED"]);
+    assert!(!same.stdout.contains("other output"), "{}", same.stdout);
+    for (script, difference) in [
+        ("echo no database >&2; echo failed >&2", r#""a row is lost" where this run has "no data"#),
+        ("echo a row is lost >&2; echo failed >&2", "where this run has no line"),
+    ] {
+        project.write("script", &format!("{script}; exit 1"));
+        let parts = ["REPRODUCED", "may be of another failure", difference];
+        project.run(found.after("replay:")).expect(1, &parts);
+    }
+}
+
 pub fn another_panic_is_not_reproduced() {
     let project = Project::new();
     project.write("lib.rs", r#"#[test] fn test() { panic!("1 is lost") }"#);

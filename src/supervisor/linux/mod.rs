@@ -185,6 +185,10 @@ impl Supervisor {
         }
     }
 
+    pub fn thread_visits(&self) -> Option<u64> {
+        self.kernel.as_ref().ok().map(Kernel::thread_visits)
+    }
+
     pub fn set_clock_offset(&mut self, offset: i64) {
         self.clock_offset = Time::from_nanos(offset);
     }

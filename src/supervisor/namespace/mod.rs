@@ -29,6 +29,10 @@ use crate::identity::Identity;
 /// The directory in which a machine with private files sees the host's files and its own.
 pub(crate) const TMP: &str = "/tmp";
 
+/// A directory of private files whose name begins like this is in no listing of a machine that has
+/// its own directory beside it.
+pub const UNLISTED_PREFIX: &str = "seedbed-run-";
+
 /// A file or a directory that a program sees under another path.
 #[derive(Clone, Debug)]
 #[non_exhaustive]

@@ -1,11 +1,12 @@
-//! Programs with many threads: the order in which they wake, and their limit.
+//! Programs with many threads: the order in which they wake, their cost, and their limit.
 
-use std::sync::Mutex;
+use std::sync::{Barrier, Mutex};
 use std::thread::{self, Builder};
 use std::time::Duration;
 
 use nix::sys::time::TimeSpec;
 use nix::time::{ClockId, ClockNanosleepFlags, clock_nanosleep};
+use seedbed_supervisor::local::{Devices, with_tracer};
 use seedbed_supervisor::{Failure, Process, Rules};
 
 use crate::common::{MS, guest, run};
@@ -32,6 +33,42 @@ fn many_sleepers_wake_in_the_order_of_their_deadlines() {
     });
     launch.rules = Rules::V6;
     run(&launch);
+}
+
+#[test]
+fn ten_times_the_threads_cost_at_most_fifteen_times_the_visits() {
+    let mut launch = guest(|| {
+        let count = std::env::var("THREADS").unwrap().parse().unwrap();
+        let barrier = &Barrier::new(count);
+        thread::scope(|scope| {
+            for _ in 0..count {
+                let work = || {
+                    barrier.wait();
+                    thread::sleep(Duration::from_secs(1));
+                };
+                small_thread().spawn_scoped(scope, work).unwrap();
+            }
+        });
+        println!("all threads have ended");
+        thread::sleep(Duration::from_secs(60));
+    });
+    launch.rules = Rules::V6;
+    let visits = |count: u32| {
+        let mut launch = launch.clone();
+        launch.environment.push(("THREADS".into(), count.to_string()));
+        let visits = with_tracer(|tracer| {
+            let mut process = tracer.spawn_with(&launch, Devices::default()).unwrap();
+            let mut output = process.step(0);
+            while !output.stdout.iter().any(|line| line.ends_with("all threads have ended")) {
+                output = process.step(output.wake.unwrap());
+            }
+            process.thread_visits().unwrap()
+        });
+        visits.unwrap()
+    };
+    let few = visits(40);
+    let many = visits(400);
+    assert!(few >= 40 && many <= 15 * few, "{few} and {many} visits");
 }
 
 #[test]

@@ -61,11 +61,15 @@ impl Kernel {
         }
     }
 
+    pub fn thread_visits(&self) -> u64 {
+        self.tasks.threads.visits()
+    }
+
     /// The threads of all `kernels` between two steps, each with the index of its kernel.
     pub fn waiting_threads(kernels: &[(usize, &Kernel)]) -> Vec<(usize, WaitingThread)> {
         let (mut snapshots, mut threads) = (Vec::new(), Vec::new());
         for &(index, kernel) in kernels {
-            for (id, thread) in &kernel.tasks.threads {
+            for (id, thread) in kernel.tasks.threads.iter() {
                 snapshots.push(kernel.snapshot(*id));
                 threads.push((index, kernel, thread));
             }

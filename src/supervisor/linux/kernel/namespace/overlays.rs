@@ -28,7 +28,7 @@ use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::linux::tracer_error::{TracerResult, is_exhaustion};
-use crate::namespace::{PrivateFiles, TMP};
+use crate::namespace::{PrivateFiles, TMP, UNLISTED_PREFIX};
 
 /// The absolute target of the symbolic `link`, without `..`. Further links in it are not followed.
 fn first_step(link: &Path) -> io::Result<PathBuf> {
@@ -129,7 +129,15 @@ impl PrivateFiles {
         let is_shared = is_shared && (!self.has_copies() || self.copies().merged.contains(shown));
         let list = || shown.read_dir().of_tracer_if("listing a directory", is_exhaustion);
         let entries = is_shared.then(list).into_iter().flatten().flatten().flatten();
-        entries.filter(|it| self.shows_host_entry(&it.path())).map(|it| it.file_name()).collect()
+        let is_listed = |path: &Path| !self.is_of_machine(path) && self.shows_host_entry(path);
+        entries.filter(|it| is_listed(&it.path())).map(|it| it.file_name()).collect()
+    }
+
+    /// Whether the host's entry at `shown` has the private files of this machine or of another.
+    /// The name decides, since other machines come and go at any time, also in other processes.
+    fn is_of_machine(&self, shown: &Path) -> bool {
+        let name = shown.file_name().unwrap_or_default().as_encoded_bytes();
+        name.starts_with(UNLISTED_PREFIX.as_bytes()) && shown.parent() == self.directory.parent()
     }
 
     /// Copies the host's entry at `shown` to the machine, if the machine sees it. A directory is

@@ -5,7 +5,8 @@
 //! [`Threads::update_indexes`] enters it again. So each query combines an index with a look at the
 //! few *unindexed* threads, and gives what a look at all threads would give.
 
-use std::collections::{BTreeMap, BTreeSet, btree_map};
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use nix::libc::CLOCK_REALTIME;
@@ -129,6 +130,8 @@ pub(in crate::linux::kernel) struct Threads {
     indexes: Indexes,
     /// The lead of the wall clock for which the deadlines in the indexes hold.
     wall_lead: Time,
+    /// The number of threads that all iterations have visited.
+    visits: Cell<u64>,
 }
 
 impl Deref for Threads {
@@ -139,16 +142,30 @@ impl Deref for Threads {
     }
 }
 
-impl<'a> IntoIterator for &'a Threads {
-    type Item = (&'a Id, &'a Thread);
-    type IntoIter = btree_map::Iter<'a, Id, Thread>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.all.iter()
-    }
-}
-
 impl Threads {
+    /// The number of threads that all iterations have visited, which measures their cost.
+    pub fn visits(&self) -> u64 {
+        self.visits.get()
+    }
+
+    fn count_visits(&self, count: usize) {
+        self.visits.set(self.visits.get() + count as u64);
+    }
+
+    fn counted<T>(&self, threads: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
+        threads.inspect(|_| self.count_visits(1))
+    }
+
+    /// Like the map's method, but it counts its visits.
+    pub fn iter(&self) -> impl Iterator<Item = (&Id, &Thread)> {
+        self.counted(self.all.iter())
+    }
+
+    /// Like the map's method, but it counts its visits.
+    pub fn values(&self) -> impl Iterator<Item = &Thread> {
+        self.counted(self.all.values())
+    }
+
     /// Adds a thread, whose `tracee` and `process` must never change.
     pub fn insert(&mut self, id: Id, thread: Thread) {
         self.remove(id);
@@ -185,7 +202,8 @@ impl Threads {
     }
 
     pub fn of_process(&self, process: Id) -> impl Iterator<Item = (&Id, &Thread)> {
-        self.by_process.get(&process).into_iter().flatten().map(|id| (id, &self.all[id]))
+        let ids = self.by_process.get(&process).into_iter().flatten();
+        self.counted(ids).map(|id| (id, &self.all[id]))
     }
 
     /// The processes that have a thread.
@@ -196,10 +214,11 @@ impl Threads {
     /// The unindexed threads, in ascending order. They include each thread that is barred, spins,
     /// has no normal priority, waits for an event or briefly, or may have a signal while it waits.
     pub fn unindexed(&self) -> impl Iterator<Item = (&Id, &Thread)> {
-        self.unindexed.iter().map(|id| (id, &self.all[id]))
+        self.counted(self.unindexed.iter()).map(|id| (id, &self.all[id]))
     }
 
     pub fn change_unindexed(&mut self, change: &mut dyn FnMut(&mut Thread)) {
+        self.count_visits(self.unindexed.len());
         for id in &self.unindexed {
             self.all.get_mut(id).into_iter().for_each(&mut *change);
         }
@@ -223,6 +242,7 @@ impl Threads {
             self.indexes = Indexes::default();
             self.unindexed.extend(self.all.keys());
         }
+        self.count_visits(self.unindexed.len());
         self.unindexed.retain(|id| {
             let thread = &self.all[id];
             thread.assert_invariants();
@@ -253,7 +273,7 @@ impl Threads {
     pub fn futex_waiters_in(&self, process: Id) -> impl Iterator<Item = FutexWaiter> {
         let range = FutexWaiter::before(process, 0)..FutexWaiter::before(process + 1, 0);
         let unindexed = self.unindexed_waiters().filter(move |it| it.process == process);
-        self.indexes.futex_waiters.range(range).copied().chain(unindexed)
+        self.counted(self.indexes.futex_waiters.range(range)).copied().chain(unindexed)
     }
 
     /// The threads of other processes than `process` that wait for any futex.
@@ -261,7 +281,7 @@ impl Threads {
         let before = self.indexes.futex_waiters.range(..FutexWaiter::before(process, 0));
         let after = self.indexes.futex_waiters.range(FutexWaiter::before(process + 1, 0)..);
         let unindexed = self.unindexed_waiters().filter(move |it| it.process != process);
-        before.chain(after).copied().chain(unindexed)
+        self.counted(before.chain(after)).copied().chain(unindexed)
     }
 
     /// The first `count` threads that wait for one of the `bits` of the futex at `address`.
@@ -269,7 +289,8 @@ impl Threads {
         let is_of_futex = |it: &FutexWaiter| (it.process, it.address) == (process, address);
         let has_bit = |it: &FutexWaiter| it.bitset & bits != 0;
         let indexed = self.indexes.futex_waiters.range(FutexWaiter::before(process, address)..);
-        let indexed = indexed.copied().take_while(is_of_futex).filter(has_bit).take(count);
+        let indexed = self.counted(indexed).copied().take_while(is_of_futex);
+        let indexed = indexed.filter(has_bit).take(count);
         let unindexed = self.unindexed_waiters().filter(is_of_futex).filter(has_bit);
         let mut waiters = Vec::from_iter(indexed.chain(unindexed));
         waiters.compact_sort();
