@@ -94,15 +94,15 @@ fn as_tested(variant: &AnyScenario, edit: Option<Edit>) -> AnyScenario {
 }
 
 /// The traces that a test of a broken variant would keep, if they violate its own property.
-fn kept_traces(broken: &AnyScenario, property: &str) -> Vec<(Finder, Trace)> {
+fn kept_traces(broken: &AnyScenario, edit: Option<Edit>, property: &str) -> Vec<(Finder, Trace)> {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let failures = folder.path().to_owned();
     let corpus = failures.join("empty");
     let options = TestOptions::from(Suite { failures, corpus, ..Suite::default() });
     let kept = |finder| {
         let report = match finder {
-            Finder::Check => options.check(as_tested(broken, None)),
-            Finder::Seeds => options.simulate(as_tested(broken, None)),
+            Finder::Check => options.check(as_tested(broken, edit)),
+            Finder::Seeds => options.simulate(as_tested(broken, edit)),
         };
         let trace = Trace::read(report.file.as_ref()?).expect("it was written");
         let is_own = trace.violation.as_ref().is_some_and(|it| it.property == property);
@@ -150,8 +150,11 @@ fn test_edit(
             Some(_) => Case::OtherPropertyFails,
             None => {
                 let is_silent = effect == TestEffect::Passes;
-                let is_found_by_test =
-                    || kept_traces(&edited, property).iter().any(|(_, run)| !breaks_fix(run));
+                let is_found_by_test = || {
+                    kept_traces(broken, Some(edit), property)
+                        .iter()
+                        .any(|(_, run)| !breaks_fix(run))
+                };
                 match *oracle.get_or_insert_with(|| has_bug(&edited, property)) {
                     Some(true) if is_silent => Case::BugPasses,
                     None if is_silent && is_found_by_test() => Case::BugPasses,
@@ -185,7 +188,7 @@ fn assert_law(is_chosen: impl Fn(&AnyScenario) -> bool) -> usize {
     let mut results = Results::default();
     for broken in all.iter().filter(|it| is_chosen(it) && it.checkable()) {
         let Some(property) = broken.expect(&broken.small).violated() else { continue };
-        let traces = kept_traces(broken, property);
+        let traces = kept_traces(broken, None, property);
         // A variant with other settings, or with a guide, is not proved in the trace's world.
         let is_alike = |it: &&AnyScenario| {
             (&it.small, &it.large) == (&broken.small, &broken.large) && !it.is_guided()
