@@ -344,7 +344,8 @@ fn a_command_accepts_one_replay(user: &User) {
 fn another_test_does_not_settle_a_doubt(user: &User) {
     const DOUBT: &str = "may no longer detect its bug";
     let path = user.keeps_only("alone");
-    edit(&path, |trace| trace["violation"]["property"] = "former".into());
+    // The world allows no second crash, and each test with this scenario still replays the trace.
+    edit(&path, |trace| trace["trace"].as_array_mut().expect("a list").push("n1 crashes".into()));
     let owned_by = |test: &str| edit(&path, |trace| trace["test"]["name"] = test.into());
     // `alone` runs first, and has the same scenario.
     owned_by("same_again");
