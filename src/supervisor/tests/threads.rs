@@ -66,9 +66,10 @@ fn ten_times_the_threads_cost_at_most_fifteen_times_the_visits() {
         });
         visits.unwrap()
     };
-    let few = visits(40);
-    let many = visits(400);
-    assert!(few >= 40 && many <= 15 * few, "{few} and {many} visits");
+    // Each step also visits up to 49 threads that wait for a futex, so both counts lie above that.
+    let few = visits(100);
+    let many = visits(1_000);
+    assert!(few >= 100 && many <= 15 * few, "{few} and {many} visits");
 }
 
 #[test]
