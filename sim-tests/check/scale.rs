@@ -151,7 +151,15 @@ fn resume_on_other_processes(names: &[&str]) {
         let (first, _) = run(3, Some(6), Checkpoint::resume);
         let (second, found) = run(1, None, Checkpoint::resume);
         assert!(0 < first && first < second, "{name}: {first} levels, then {second}");
-        assert_eq!(found, report(scenario, CheckOptions::default(), &Scale::default()), "{name}");
+        let mut plain = report(scenario, CheckOptions::default(), &Scale::default());
+        // A search with a checkpoint keeps all histories, so only such a search has its counts.
+        if plain["histories"] != found["histories"] {
+            assert_eq!([&found["verdict"], &found["trace"]], [&plain["verdict"], &plain["trace"]]);
+            let other = tempfile::tempdir().unwrap();
+            let checkpoint = Checkpoint::create(other.path(), name, (0, 1)).unwrap();
+            plain = report(scenario, CheckOptions::default(), &Scale::default().saved(checkpoint));
+        }
+        assert_eq!(found, plain, "{name}");
     }
 }
 

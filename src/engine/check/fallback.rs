@@ -17,6 +17,8 @@ pub struct GivenUp {
     /// Why symmetry reduction is not sound.
     symmetry: Option<Stop>,
     dead_messages: bool,
+    /// Whether all histories are kept apart.
+    pub merged_histories: bool,
     /// Whether dead messages must stay in flight as long as they can be lost or duplicated.
     faults_of_dead_messages: bool,
     /// A difference between two runs of a step that no reduction explains.

@@ -26,6 +26,14 @@
 //! such a partition once, and traces and properties see it as the first of the `partition_kinds`.
 //! With symmetry reduction, it explores each of them.
 //!
+//! # Equivalent histories
+//!
+//! If linearizability is the only property that reads the history, then histories with the same
+//! linearizable continuations are one, and a report counts them once. The search finds that out by
+//! itself: it starts again with all histories if a condition reads one, if a response has items, or
+//! if the translation of an operation for the object depends on its response. It also keeps all
+//! histories with symmetry reduction, a checkpoint, a declared bound or a `liveness_view`.
+//!
 //! # Symmetry
 //!
 //! The search stores the least image of a state under all permutations. So each orbit has exactly
@@ -106,7 +114,7 @@ pub enum Reduce {
     /// Symmetry and partial-order reduction.
     Both,
     /// Drop dead messages, to which no receiver will ever react, and explore equivalent partitions
-    /// once.
+    /// and histories once.
     #[default]
     Dead,
     /// Symmetry, partial-order reduction and the removal of dead messages.
@@ -269,6 +277,11 @@ impl Reductions {
         reductions
     }
 
+    /// Whether equivalent histories may be merged. A renamed representative would be none.
+    pub fn may_merge_histories(&self) -> bool {
+        self.requested.dead() && self.renamings.is_empty()
+    }
+
     pub fn persists(&self) -> bool {
         self.proof_only == Some(Reduce::Persistent)
     }
@@ -297,9 +310,12 @@ impl Reductions {
         states: usize,
         transitions: usize,
         has_dropped: bool,
+        merges_histories: bool,
     ) -> Option<ReductionSummary> {
         let is_requested = !matches!(self.requested, Reduce::None | Reduce::Dead);
-        (is_requested || has_dropped || self.merges_partitions).then(|| ReductionSummary {
+        let has_omitted = has_dropped || self.merges_partitions;
+        (is_requested || has_omitted || merges_histories).then(|| ReductionSummary {
+            merges_histories,
             reduce: self.requested,
             names: self.renamings.len() + 1,
             states,
@@ -415,6 +431,10 @@ pub struct ReductionSummary {
     pub states: usize,
     /// The number of transitions between the represented states, plus the number of initial states.
     pub transitions: usize,
+    /// Whether histories with the same linearizable continuations were merged. They are then
+    /// counted once.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub merges_histories: bool,
     /// For each requested reduction that was not applied, the reason.
     pub refused: Vec<Refusal>,
 }
@@ -465,6 +485,7 @@ impl ReductionSummary {
             names: 1,
             states: found.states,
             transitions: found.transitions,
+            merges_histories: false,
             refused: vec![Refusal::new(Reduce::All, why)],
         })
     }
@@ -482,7 +503,11 @@ impl std::fmt::Display for ReductionSummary {
         }
         if self.reduce.dead() && !self.refuses(Reduce::All) {
             let dead = if self.refuses(Reduce::Dead) { "" } else { "dead messages and " };
-            write!(f, "  {dead}equivalent partitions are omitted; `--reduce none` keeps them")?;
+            let histories = if self.merges_histories { " and histories" } else { "" };
+            write!(
+                f,
+                "  {dead}equivalent partitions{histories} are omitted; `--reduce none` keeps them"
+            )?;
             if refused.is_empty()
                 && let Some(name) = self.reduce.proof_only()
             {

@@ -24,9 +24,9 @@ use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Clocks, Disk, Event, FaultTimer, FinalCall, Input, Judged, Lane, Machine,
-    Model, Monitors, Msg, Op, Record, Renaming, Ret, Running, Settings, Sort, State, StepContext,
-    System, Timer, first_violation,
+    Caller, ClockUse, Clocks, Disk, Event, FaultTimer, FinalCall, Input, Judged, Lane,
+    Linearizations, Machine, Model, Monitors, Msg, Op, Record, Renaming, Ret, Running, Settings,
+    Sort, State, StepContext, System, Timer, first_violation,
 };
 use crate::{delegate, forward_settings, released_steps};
 
@@ -218,6 +218,7 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
         fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
         fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;
+        fn linearizations(property: usize, history: &Record) -> Option<Linearizations>;
     }
 }
 

@@ -8,7 +8,8 @@ use std::sync::{Arc, Mutex};
 use crate::protocol::{Chooser, Circumstances, NodeId, Retries, Shown};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, Event, Input, Judged, Op, Record, Running, Sort, State, StepContext, System,
+    Caller, Event, Input, Judged, Linearizations, Op, Record, Running, Sort, State, StepContext,
+    System,
 };
 
 use super::table::Erased;
@@ -131,13 +132,15 @@ pub trait Handlers: Any + Send + Sync {
         monitors: Option<&'a dyn Erased>,
     ) -> Evaluation;
 
-    /// The verdict of a property on a history, which the `second` judge must confirm.
+    /// The verdict of a property on a history, which the `second` judge must confirm. Each judge
+    /// that the property asks adds to `monitors` the state of its monitor, or that it has none.
     fn judge(
         &self,
         property: usize,
         values: &Values,
         history: &Record,
         second: Option<&SecondJudge>,
+        monitors: Option<&Mutex<Vec<Option<Linearizations>>>>,
     ) -> Judged;
 
     /// A value as the protocol shows it to people; `None` for the monitors.

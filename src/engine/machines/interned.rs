@@ -15,9 +15,9 @@ use crate::released_steps;
 use crate::world::panics::{Author, by, catch};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, Digest, DigestSet, Disk, Event, FaultTimer, Input, Judged, Kind, Lane, Machine, Model,
-    Monitors, Msg, Op, Record, Ret, Running, Sort, State, StepContext, System, Timer,
-    many_later_times, take_remarks,
+    Caller, Digest, DigestSet, Disk, Event, FaultTimer, Input, Judged, Kind, Lane, Linearizations,
+    Machine, Model, Monitors, Msg, Op, Record, Ret, Running, Sort, State, StepContext, System,
+    Timer, many_later_times, take_remarks,
 };
 
 use super::clock::{Clock, LATER, have_same_outline};
@@ -179,7 +179,12 @@ impl Interned {
 
     fn evaluate(&self, condition: Condition, system: &System) -> Evaluation {
         let states = |_, state| Some(self.state_in(system, state));
-        self.handlers.evaluate(condition, &self.values, system, &states, None)
+        let evaluate = || self.handlers.evaluate(condition, &self.values, system, &states, None);
+        let (evaluation, has_read_history) = Record::watch_reads(evaluate);
+        if has_read_history {
+            self.definition.annotations.reads_history.store(true, Relaxed);
+        }
+        evaluation
     }
 
     /// Evaluates a condition. If that reads a clock at the horizon, this finds out whether it has
@@ -350,7 +355,18 @@ impl Machine for Interned {
     }
 
     fn judged(&self, property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged {
-        self.handlers.judge(property, &self.values, history, second)
+        self.handlers.judge(property, &self.values, history, second, None)
+    }
+
+    fn linearizations(&self, property: usize, history: &Record) -> Option<Linearizations> {
+        let monitors = Mutex::default();
+        let judge = || self.handlers.judge(property, &self.values, history, None, Some(&monitors));
+        let (_, is_read) = Record::watch_reads(judge);
+        let mut monitors = monitors.into_inner().unwrap_or_else(PoisonError::into_inner);
+        if is_read || monitors.len() != 1 {
+            return None;
+        }
+        monitors.pop().flatten()
     }
 
     fn show(&self, sort: Sort, n: u32) -> String {

@@ -115,7 +115,7 @@ pub struct Reduction {
 impl From<ReductionSummary> for Reduction {
     #[inline]
     fn from(summary: ReductionSummary) -> Self {
-        let ReductionSummary { reduce, names, states, transitions, refused } = summary;
+        let ReductionSummary { reduce, names, states, transitions, refused, .. } = summary;
         let refused = refused.iter().map(Refusal::to_string).collect();
         Reduction { reduce, names, states, transitions, refused }
     }
@@ -138,7 +138,7 @@ impl From<Reduction> for ReductionSummary {
         };
         let Reduction { reduce, names, states, transitions, refused } = reduction;
         let refused = refused.iter().map(parse).collect();
-        ReductionSummary { reduce, names, states, transitions, refused }
+        ReductionSummary { reduce, names, states, transitions, merges_histories: false, refused }
     }
 }
 

@@ -94,8 +94,9 @@ pub use system::Skip;
 #[doc(hidden)]
 pub use system::{
     Annotations, BoundResult, Caller, Client, ClockUse, Entry, Exclusion, FaultTimer, FinalCall,
-    Machine, Model, Node, PageCache, Part, Record, Running, Seen, StateBound, StepEnv, System,
-    View, Words, exit_index, refusal_of, resets_at_crash, resets_of_closes, second_judge,
+    Linearizations, Machine, Model, Node, ObjectCall, ObjectValue, PageCache, Part, Record,
+    Running, Seen, StateBound, StepEnv, System, View, Words, exit_index, refusal_of,
+    resets_at_crash, resets_of_closes, second_judge,
 };
 pub use system::{FINAL_CALLS, FINAL_PHASE, HistoryForm, Instance, Status};
 pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, take_remarks};

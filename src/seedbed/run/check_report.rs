@@ -171,10 +171,16 @@ impl Report {
         let mut reductions = self.reduction.iter().chain(&other.reduction);
         let counts_less =
             reductions.any(|it| it.reduce.dead()) || self.settings.subsumption == Some(true);
+        let merges_histories = [self, other]
+            .iter()
+            .any(|report| report.reduction.as_ref().is_some_and(|it| it.merges_histories));
         let has_evidence = !self.evidence.is_empty() && !other.evidence.is_empty();
         let is_unreduced = self.reduction.is_none() && other.reduction.is_none();
         let found = |report: &Report| {
             let Report { states, transitions, depth, marks, .. } = report;
+            if report.exhausted && merges_histories {
+                return format!("{marks:?}");
+            }
             if report.exhausted && counts_less {
                 return format!("{} histories, {marks:?}", report.histories);
             }

@@ -236,6 +236,7 @@ impl<P: Protocol> Handlers for Typed<P> {
         values: &Values,
         history: &world::Record,
         second: Option<&SecondJudge>,
+        monitors: Option<&Mutex<Vec<Option<world::Linearizations>>>>,
     ) -> Judged {
         let Property::History(name, _, judge) = &self.scenario.properties[property] else {
             unreachable!("no other property judges histories")
@@ -243,6 +244,7 @@ impl<P: Protocol> Handlers for Typed<P> {
         let (skip, mut record) = (OnceLock::new(), Record::new(history, values, second));
         record.skip = Some(&skip);
         record.handlers = Some(self);
+        record.monitors = monitors;
         let verdict = by(Author::Property(name), || judge(&record));
         Judged::new(verdict, skip.get().copied())
     }

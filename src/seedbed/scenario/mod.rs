@@ -23,6 +23,7 @@ mod handlers;
 mod instance;
 mod isolation;
 mod layers;
+mod linearizations;
 mod monitor;
 mod node;
 mod profile;

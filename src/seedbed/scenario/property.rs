@@ -15,7 +15,7 @@ use crate::world::second_judge::Order;
 use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER, Skip};
 
 use super::monitor::Fold;
-use super::{Event, Monitor, Node, Record, System, Watch};
+use super::{Event, Monitor, Node, Record, System, Watch, linearizations};
 
 /// A function that checks a recorded history, and returns a verdict.
 #[doc(alias = "history checker")]
@@ -179,6 +179,7 @@ impl<P: Protocol> Property<P> {
             }
             let (history, places) = to_history(record, &as_object, |_| None);
             record.note_skip(without_read(&object, &history));
+            linearizations::note(record, &object, &as_object);
             let verdict = linearizable(&object, &history, BUDGET);
             if notes::is_recording() {
                 notes::orders(&Typed::new(&object, history.calls()), &places);
@@ -250,6 +251,11 @@ impl<P: Protocol> Property<P> {
         let needs_labels = model.needs.contains(&Need::Labels);
         let judge = move |record: &Record<'_, P>| {
             let (history, places) = to_history(record, &as_object, &label);
+            if total_order(model) == Some(Order::RealTime) {
+                linearizations::note(record, &object, &as_object);
+            } else {
+                record.note_linearizations(&|| None);
+            }
             let synchronised = history.calls().iter().any(|c| c.sync.is_some() && c.ret.is_some());
             if needs_labels && !synchronised {
                 record.note_skip(Some(Skip::NoSynchronisation));
@@ -350,7 +356,7 @@ fn to_history<P: Protocol, Op, Ret>(
     label: impl Fn(&P::Op) -> Option<history::Sync>,
 ) -> (History<Op, Ret>, Vec<usize>) {
     let timed = record.form() == HistoryForm::RealTime;
-    let calls = record.entries().enumerate().filter_map(|(place, entry)| {
+    let calls = record.unwatched_entries().enumerate().filter_map(|(place, entry)| {
         let (op, ret) = as_object(entry.op, entry.ret)?;
         let process = record.process(place, entry.call);
         let own = u32::from(entry.call.number);

@@ -4,16 +4,16 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use seedbed_engine::machines::{Erased, Handlers, Interned, States, Values, downcast};
 
 use crate::protocol::{CallId, NodeId, Outcome, Protocol};
 use crate::world::panics::{Author, by, catch};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{self, HistoryForm, Skip, Sort};
+use crate::world::{self, HistoryForm, Linearizations, Skip, Sort};
 
 use super::Node;
 use super::monitor::Watches;
@@ -48,6 +48,8 @@ pub struct Record<'a, P: Protocol> {
     pub(super) second_judge: Option<&'a SecondJudge>,
     /// Where a judge says why it has nothing to compare.
     pub(super) skip: Option<&'a OnceLock<Skip>>,
+    /// Where a judge puts the state of its monitor of linearizability, if a search asks for it.
+    pub(super) monitors: Option<&'a Mutex<Vec<Option<Linearizations>>>>,
     /// What shows operations and results in the protocol's words.
     pub(super) handlers: Option<&'a dyn Handlers>,
     /// The places of the calls whose replies mean an unknown outcome.
@@ -195,8 +197,16 @@ impl<'a, P: Protocol> Record<'a, P> {
         values: &'a Values,
         second_judge: Option<&'a SecondJudge>,
     ) -> Self {
-        let (skip, handlers, protocol) = (None, None, PhantomData);
-        Record { plain, values, second_judge, skip, handlers, unknown: &[], protocol }
+        Record {
+            plain,
+            values,
+            second_judge,
+            skip: None,
+            monitors: None,
+            handlers: None,
+            unknown: &[],
+            protocol: PhantomData,
+        }
     }
 
     /// A copy of this history in which the calls at the places `unknown` are pending.
@@ -216,14 +226,23 @@ impl<'a, P: Protocol> Record<'a, P> {
         }
     }
 
+    /// Notes the result of `monitor`, if a search has asked for it.
+    pub(super) fn note_linearizations(&self, monitor: &dyn Fn() -> Option<Linearizations>) {
+        if let Some(monitors) = self.monitors {
+            let state = monitor();
+            monitors.lock().unwrap_or_else(PoisonError::into_inner).push(state);
+        }
+    }
+
     /// The name of the call at a place of the history.
     pub(super) fn name(&self, place: usize) -> String {
-        self.plain.entries().nth(place).map(|entry| entry.call.to_string()).unwrap_or_default()
+        let entry = self.plain.unwatched_entries().nth(place);
+        entry.map(|entry| entry.call.to_string()).unwrap_or_default()
     }
 
     /// The calls at some places of the history, as the steps show them, with their results.
     pub(super) fn listed(&self, places: &[usize]) -> String {
-        let entries = Vec::from_iter(self.entries());
+        let entries = Vec::from_iter(self.unwatched_entries());
         let mut calls = Vec::new();
         for place in places {
             let Entry { call, op, ret, .. } = entries[*place];
@@ -243,6 +262,12 @@ impl<'a, P: Protocol> Record<'a, P> {
     /// # Panics
     /// If no history is recorded: see [`Scenario::history`](super::Scenario::history).
     pub fn entries(&self) -> impl Iterator<Item = Entry<'a, P>> + use<'a, P> {
+        world::Record::note_read();
+        self.unwatched_entries()
+    }
+
+    /// The [entries](Self::entries), for the judges that call `note_linearizations`.
+    pub(super) fn unwatched_entries(&self) -> impl Iterator<Item = Entry<'a, P>> + use<'a, P> {
         let kept = self.plain.form() != HistoryForm::None;
         assert!(kept, "no history is kept: add `.history(HistoryForm::RealTime)` to the scenario");
         let Record { plain, values, unknown, .. } = *self;
@@ -264,7 +289,7 @@ fn with_outcomes<'a>(
     plain: &'a world::Record,
     unknown: &'a [usize],
 ) -> impl Iterator<Item = (&'a world::Entry, bool)> {
-    plain.entries().enumerate().map(|(place, entry)| (entry, !unknown.contains(&place)))
+    plain.unwatched_entries().enumerate().map(|(place, entry)| (entry, !unknown.contains(&place)))
 }
 
 /// A process has one pending call at most. So a call whose reply means an unknown outcome gets a
@@ -273,7 +298,7 @@ fn judged_process(plain: &world::Record, unknown: &[usize], place: usize, call: 
     let Some(rank) = unknown.iter().position(|other| *other == place) else {
         return call.process.0.into();
     };
-    let last = plain.entries().last().map_or(0, |entry| entry.call.process.0);
+    let last = plain.unwatched_entries().last().map_or(0, |entry| entry.call.process.0);
     u32::from(last) + 1 + rank as u32
 }
 

@@ -43,7 +43,7 @@ impl<P: Protocol> Scenario<P> {
             let (plain, is_unknown) = (Arc::clone(judge), Arc::clone(is_unknown));
             *judge = Arc::new(move |record: &Record<'_, P>| {
                 let mut unknown = record.unknown.to_vec();
-                for (place, Entry { op, ret, .. }) in record.entries().enumerate() {
+                for (place, Entry { op, ret, .. }) in record.unwatched_entries().enumerate() {
                     if ret.is_some_and(|ret| is_unknown(op, ret)) {
                         unknown.push(place);
                     }

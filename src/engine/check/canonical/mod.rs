@@ -1,6 +1,6 @@
 //! Canonical forms: a state is stored as its canonical representative. That has no `dead` messages,
-//! has the first of all equal partitions, and is the least image under the scenario's `symmetry`.
-//! So states that no property can tell apart are stored once.
+//! has the first of all equal partitions and of all equivalent histories, and is the least image
+//! under the scenario's `symmetry`. So states that no property can tell apart are stored once.
 
 pub(super) mod dead;
 pub(super) mod symmetry;
@@ -83,6 +83,8 @@ impl<'a> Canonicalizer<'a> {
         for node in NodeId::all(shared.instance.nodes()) {
             shared.note_repeats(world, node);
         }
+        let world = &mut world.clone();
+        shared.evaluator.merge_history(&mut world.system);
         let mut interner = shared.interner_mut();
         let (parts, flights) = (interner.intern_parts(world), interner.intern_flights(world));
         drop(interner);

@@ -355,6 +355,9 @@ impl Steps {
             next.system.seen.add(&world.system.seen);
             prompt::take(world, &action, next).expect("an enabled action can be done");
             seen.add(&next.system.seen);
+            if !std::sync::Arc::ptr_eq(&next.system.history, &world.system.history) {
+                shared.evaluator.merge_history(&mut next.system);
+            }
             let mut change = change_of(shared, world, &action, next);
             after.note_changes(&change.parts);
             let next = &after.world;

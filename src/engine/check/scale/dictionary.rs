@@ -69,7 +69,12 @@ struct OwnLocal {
 }
 
 pub fn digest(shared: &Shared, content: &Component) -> u64 {
-    content.identity(&*shared.instance.machine)
+    let machine = &*shared.instance.machine;
+    // Each process has its own representative of a class of histories.
+    match content.calls().and_then(|(history, _)| shared.evaluator.digest_of_class(history)) {
+        Some(class) => digest_of(&(content.without_history().identity(machine), class)),
+        None => content.identity(machine),
+    }
 }
 
 /// The process that owns a state whose parts have this sum of digests.

@@ -17,9 +17,9 @@ use crate::protocol::connections::Notice;
 use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Digest, Disk, Event, FaultTimer, FinalCall, Input, Judged, Lane, Machine,
-    Model, Monitors, Msg, Numbered, Op, Record, Renaming, Ret, Running, Sort, State, StepContext,
-    System, Timer, Words, digest_of,
+    Caller, ClockUse, Digest, Disk, Event, FaultTimer, FinalCall, Input, Judged, Lane,
+    Linearizations, Machine, Model, Monitors, Msg, Numbered, Op, Record, Renaming, Ret, Running,
+    Sort, State, StepContext, System, Timer, Words, digest_of,
 };
 use crate::{delegate, forward_settings, released_steps};
 
@@ -222,6 +222,7 @@ impl Machine for Recorder {
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
         fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
         fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;
+        fn linearizations(property: usize, history: &Record) -> Option<Linearizations>;
         fn show(sort: Sort, number: u32) -> String;
         fn digest(sort: Sort, number: u32) -> u64;
         fn moved(sort: Sort, number: u32, to: &dyn Model) -> u32;

@@ -69,6 +69,8 @@ struct Search<'a> {
     /// The marks and judged histories of the levels that count.
     marks: BTreeSet<&'static str>,
     histories: usize,
+    /// Whether two of these histories were merged.
+    has_merged: bool,
     /// What was seen of resends in the levels that count.
     resends: ResendFlags,
     /// The states and transitions that the explored ones represent, in the levels that count.
@@ -111,7 +113,18 @@ pub(super) fn search_with(
     let found = loop {
         let mut shared = Shared::new(space, options);
         given_up.apply(&mut shared.reductions);
+        // A checkpoint can't tell whether the sequential object has changed.
+        if shared.reductions.may_merge_histories()
+            && !given_up.merged_histories
+            && scale.checkpoint.is_none()
+        {
+            shared.evaluator.merge_histories();
+        }
         let (found, has_dropped) = search_once(&shared, options, scale, watch);
+        if scale.all(shared.evaluator.has_merged_wrongly()).contains(&true) {
+            given_up.merged_histories = true;
+            continue;
+        }
         let Some(found) = found else { break None };
         let reductions = &shared.reductions;
         if process::interrupted() || !given_up.grows(space, reductions, &found.verdict, has_dropped)
@@ -173,6 +186,7 @@ fn search_once(
             search.represented.states,
             search.represented.transitions,
             has_dropped,
+            search.has_merged,
         ),
         depth,
         histories: search.histories,
@@ -205,8 +219,9 @@ struct LevelSummary {
     /// The states and transitions that the explored ones represent.
     represented: Counts,
     resends: ResendFlags,
-    /// How many histories were judged.
+    /// How many histories were judged, and whether two of them were merged.
     histories: usize,
+    has_merged: bool,
 }
 
 impl<'a> Search<'a> {
@@ -225,6 +240,7 @@ impl<'a> Search<'a> {
             has_new_futures: false,
             marks: marks.map(|(_, mark)| mark.name).collect(),
             histories: 0,
+            has_merged: false,
             resends: ResendFlags {
                 has_repeatable: starts.iter().any(Space::has_standing),
                 ..ResendFlags::default()
@@ -275,6 +291,9 @@ impl<'a> Search<'a> {
             let before = self.counts.transitions;
             let mut found = self.expand_level();
             let stopped = self.cut_short(&mut found);
+            if self.peers.scale.all(self.shared.evaluator.has_merged_wrongly()).contains(&true) {
+                return Levels::Stopped(Stop::Superseded);
+            }
             if self.bfs.is_whole() && (!self.proves_dead() || self.gives_up_subsumption(&options)) {
                 candidates = self.begin(options);
                 continue;
@@ -432,6 +451,7 @@ impl<'a> Search<'a> {
             represented: peers::represented(&self.workers),
             resends: peers::resends(&self.workers),
             histories: self.shared.evaluator.histories(),
+            has_merged: self.shared.evaluator.has_merged(),
         };
         let summaries = self.peers.scale.all(own);
         if self.peers.scale.failure().is_some() {
@@ -454,6 +474,7 @@ impl<'a> Search<'a> {
             self.represented = represented;
         }
         self.histories = summaries.iter().map(|summary| summary.histories).max().unwrap_or(0);
+        self.has_merged = summaries.iter().any(|summary| summary.has_merged);
         self.levels = self.bfs.depth();
         self.shared.interner_mut().commit_counts();
     }

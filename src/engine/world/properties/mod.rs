@@ -2,6 +2,7 @@
 
 mod at_quiescence;
 mod evidence;
+mod history_classes;
 
 pub use at_quiescence::{AtQuiescence, unsettled};
 pub use evidence::{Evaluations, PropertyEvidence, RunEvidence, Unit};
@@ -26,9 +27,19 @@ use crate::world::system::{
     FINAL_CALLS, HistoryForm, Instance, Judged, Machine, Record, Running, Skip, System,
 };
 
-/// What a history violates. One thread judges it, so that it is counted once. Only a thread that
-/// needs the same history waits for that.
-type HistoryResult = Arc<OnceLock<Option<Finding>>>;
+use history_classes::{Class, HistoryClasses, Summary};
+
+/// What is known about a history.
+#[derive(Clone, Default)]
+struct Judgement {
+    finding: Option<Finding>,
+    /// The class of the history, if histories are merged.
+    class: Option<Class>,
+}
+
+/// One thread judges a history, so that it is counted once. Only a thread that needs the same
+/// history waits for that.
+type HistoryResult = Arc<OnceLock<Judgement>>;
 
 /// Judges states, and each distinct history once.
 pub struct Evaluator {
@@ -37,6 +48,8 @@ pub struct Evaluator {
     of_system: Vec<(usize, &'static str)>,
     /// The verdict on each distinct history.
     histories: Mutex<Announcing<HashMap<Arc<Record>, HistoryResult>>>,
+    /// The classes of these histories, if they are merged. Only classes are counted then.
+    classes: Option<HistoryClasses>,
     /// For each property of histories, by its index, the counts of those that it allows.
     evaluations: Mutex<SmallMap<usize, Evaluations>>,
     /// Worlds that reach quiescence without a violation, and after how many rounds.
@@ -60,6 +73,7 @@ impl Evaluator {
             instance: Arc::clone(instance),
             of_system: of_kind(instance, Kind::System).collect(),
             histories: Mutex::default(),
+            classes: None,
             evaluations: Mutex::default(),
             flood: OnceLock::new(),
             resting: Mutex::default(),
@@ -83,6 +97,53 @@ impl Evaluator {
         Evaluator { second_judge: Some(judge), ..self }
     }
 
+    /// Merges the histories that have the same linearizable continuations, unless it is known that
+    /// the scenario can tell them apart. The caller must watch for [`Self::has_merged_wrongly`].
+    pub(crate) fn merge_histories(&mut self) {
+        let instance = &self.instance;
+        let empty = Record::new(instance.history);
+        let has_monitor = |(property, _)| {
+            catch(|| instance.machine.linearizations(property, &empty)).is_ok_and(|it| it.is_some())
+        };
+        // Nothing watches what bounds and views read.
+        let may_merge = instance.history == HistoryForm::RealTime
+            && !instance.reads_history()
+            && !instance.has_bound()
+            && instance.machine.annotations().view.is_none()
+            && of_kind(instance, Kind::History).next().is_some()
+            && of_kind(instance, Kind::History).all(has_monitor);
+        self.classes = may_merge.then(HistoryClasses::default);
+    }
+
+    /// Whether two of the histories so far have the same class.
+    pub(crate) fn has_merged(&self) -> bool {
+        self.histories() < self.histories.lock().expect("no judge panics").len()
+    }
+
+    /// Whether histories are merged, and it has turned out that they must not be.
+    pub(crate) fn has_merged_wrongly(&self) -> bool {
+        self.classes.as_ref().is_some_and(|classes| {
+            classes.has_failed.load(Ordering::Relaxed) || self.instance.reads_history()
+        })
+    }
+
+    /// Replaces the history of a system by the representative of its class, if it has a class.
+    pub(crate) fn merge_history(&self, system: &mut System) {
+        if let Some((classes, class)) = self.classes.as_ref().zip(self.class(&system.history)) {
+            system.history = classes.representative(&system.clients, class, &system.history);
+        }
+    }
+
+    /// A digest of the class of a history, if it has one. It is the same in every process.
+    pub(crate) fn digest_of_class(&self, history: &Arc<Record>) -> Option<u64> {
+        Some(self.class(history)?.digest)
+    }
+
+    fn class(&self, history: &Arc<Record>) -> Option<Class> {
+        self.classes.as_ref()?;
+        self.judgement(self.instance.machine(), history).class
+    }
+
     fn skips(&self, world: &World) -> bool {
         self.skips_horizon && world.system.ticks_to_horizon() == 0
     }
@@ -102,9 +163,12 @@ impl Evaluator {
         self.undecided.load(Ordering::Relaxed)
     }
 
-    /// How many distinct histories were judged.
+    /// How many distinct histories were judged, or how many classes if they are merged.
     pub fn histories(&self) -> usize {
-        self.histories.lock().expect("no judge panics").len()
+        match &self.classes {
+            Some(classes) => classes.count(),
+            None => self.histories.lock().expect("no judge panics").len(),
+        }
     }
 
     /// How many histories the property with the index `property` has evaluated, and how many it has
@@ -163,21 +227,72 @@ impl Evaluator {
         {
             return None;
         }
+        self.judgement(machine, history).finding
+    }
+
+    fn judgement(&self, machine: &dyn Machine, history: &Arc<Record>) -> Judgement {
         let mut histories = self.histories.lock().expect("no judge panics");
         let result = Arc::clone(histories.entry(Arc::clone(history)).or_default());
         drop(histories);
         result.get_or_init(|| self.judge_history(machine, history)).clone()
     }
 
-    fn judge_history(&self, machine: &dyn Machine, history: &Arc<Record>) -> Option<Finding> {
+    /// Judges a history, and counts it unless another one of its class was counted.
+    fn judge_history(&self, machine: &dyn Machine, history: &Record) -> Judgement {
+        let mut allowed = Vec::new();
+        let finding = self.first_violated(machine, history, &mut allowed);
+        let summaries = || catch(|| self.summaries(history, &allowed)).ok().flatten();
+        let class = self.classes.as_ref().and_then(|classes| classes.intern(summaries()));
+        if class.is_none_or(|(_, is_new)| is_new) {
+            let mut all = self.evaluations.lock().expect("no thread panics with it");
+            for (property, skip) in allowed {
+                all.entry(property).or_default().count(skip, 1);
+            }
+        }
+        Judgement { finding, class: class.map(|(class, _)| class) }
+    }
+
+    /// The summaries of a history, up to that of the first property which is not among `allowed`.
+    /// There are none if a monitor contradicts its judge.
+    fn summaries(
+        &self,
+        history: &Record,
+        allowed: &[(usize, Option<Skip>)],
+    ) -> Option<Vec<Summary>> {
+        // An item of a response is progress of its call, which no monitor would record.
+        if history.entries().any(|entry| !entry.items.is_empty()) {
+            return None;
+        }
+        let mut summaries = Vec::new();
+        for (property, _) in of_kind(&self.instance, Kind::History) {
+            let monitor = self.instance.machine.linearizations(property, history)?;
+            let skip = allowed.iter().find(|it| it.0 == property).map(|it| it.1);
+            if monitor.exist() != skip.is_some() {
+                return None;
+            }
+            summaries.push(Summary { monitor, skip: skip.flatten() });
+            if skip.is_none() {
+                break;
+            }
+        }
+        Some(summaries)
+    }
+
+    /// The first property that a history violates. Adds those before it that hold to `allowed`,
+    /// each with the reason for which it is skipped, if it is.
+    fn first_violated(
+        &self,
+        machine: &dyn Machine,
+        history: &Record,
+        allowed: &mut Vec<(usize, Option<Skip>)>,
+    ) -> Option<Finding> {
         let mut judges = of_kind(&self.instance, Kind::History);
-        let judge = |property| {
+        let mut judge = |property| {
             let Judged { verdict, skip } =
                 machine.judged(property, history, self.second_judge.as_ref());
             if matches!(verdict, HistoryVerdict::Holds(_)) {
                 let skip = if history.has_result() { skip } else { Some(Skip::NoResult) };
-                let mut all = self.evaluations.lock().expect("no thread panics with it");
-                all.entry(property).or_default().count(skip, 1);
+                allowed.push((property, skip));
             }
             verdict
         };

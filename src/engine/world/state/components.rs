@@ -310,6 +310,15 @@ impl Component {
         content
     }
 
+    /// These contents with an empty history, if they have one.
+    pub(crate) fn without_history(&self) -> Component {
+        let mut content = self.clone();
+        if let Component::Calls(calls) = &mut content {
+            calls.history = Arc::new(Record::new(calls.history.form()));
+        }
+        content
+    }
+
     /// The monitors without the reason of a violation; `None` for other parts.
     pub fn without_reason(&self) -> Option<Component> {
         let Component::Ghosts(ghosts) = self else { return None };

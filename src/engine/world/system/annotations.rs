@@ -49,6 +49,11 @@ impl Instance {
         self.machine.annotations().lacks_stopwatches.load(Relaxed)
     }
 
+    /// Whether a condition on the system has read the history so far.
+    pub fn reads_history(&self) -> bool {
+        self.machine.annotations().reads_history.load(Relaxed)
+    }
+
     /// The instance of each conditional property, with the faults that it excludes.
     pub fn conditional(&self) -> impl Iterator<Item = (&Arc<Instance>, &Exclusion)> {
         let instances = self.machine.annotations().conditional.iter();

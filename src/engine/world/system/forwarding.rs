@@ -51,6 +51,8 @@ macro_rules! forward_queries {
                 history: &Record,
                 second: Option<&SecondJudge>
             ) -> $crate::world::Judged;
+            fn linearizations(property: usize, history: &Record)
+                -> Option<$crate::world::Linearizations>;
             fn judge_twice(property: usize, history: &Record, second: &SecondJudge)
                 -> HistoryVerdict;
             fn show(sort: Sort, number: u32) -> String;

@@ -1,12 +1,18 @@
 //! The history of a world: its calls and their outcomes. It has the coarsest form that the
 //! scenario's properties allow, because every difference in it multiplies the states.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::{CallId, NodeId, Outcome, ProcessId};
 use crate::world::base::{Op, Ret};
+
+thread_local! {
+    /// Whether this thread has read a history within [`Record::watch_reads`].
+    static IS_READ: Cell<bool> = const { Cell::new(false) };
+}
 
 /// How much of the order of calls a history records.
 #[derive(
@@ -84,7 +90,28 @@ impl Record {
 
     /// All calls, by process and then in program order.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
+        Record::note_read();
+        self.unwatched_entries()
+    }
+
+    /// The [entries](Self::entries), for code that knows that a search may replace a history by
+    /// another one with the same linearizable continuations.
+    #[doc(hidden)]
+    pub fn unwatched_entries(&self) -> impl Iterator<Item = &Entry> {
         self.calls.values().flatten()
+    }
+
+    /// Notes that the entries of a history are read.
+    #[doc(hidden)]
+    pub fn note_read() {
+        IS_READ.set(true);
+    }
+
+    /// Runs the user's code, and also returns whether it has read the entries of a history.
+    pub(crate) fn watch_reads<T>(run: impl FnOnce() -> T) -> (T, bool) {
+        IS_READ.set(false);
+        let result = run();
+        (result, IS_READ.get())
     }
 
     /// Whether some call has returned a result, or an item of one.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// Why a property was not evaluated in a state, on a history or in a run.
 ///
 /// Of two reasons for one property, the later one is nearer to an evaluation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Skip {

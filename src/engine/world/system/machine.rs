@@ -26,6 +26,7 @@ use crate::world::step::{Event, Input, Lane, StepContext};
 
 use super::history::Record;
 use super::judged::Judged;
+use super::linearizations::Linearizations;
 use super::second_judge::SecondJudge;
 use super::{Annotations, Running, System};
 
@@ -222,6 +223,13 @@ pub trait Machine {
             None => self.judge(property, history),
         };
         Judged::new(verdict, None)
+    }
+
+    /// The state of the monitor of linearizability after `history`, if `property` depends on
+    /// nothing else.
+    #[doc(hidden)]
+    fn linearizations(&self, _property: usize, _history: &Record) -> Option<Linearizations> {
+        None
     }
 
     /// A value as text.

@@ -27,6 +27,7 @@ mod instance;
 mod invariants;
 mod judged;
 mod layers;
+mod linearizations;
 mod machine;
 mod page_cache;
 mod perform;
@@ -46,6 +47,7 @@ pub use instance::Instance;
 pub use judged::{Judged, Skip};
 pub(crate) use layers::take_remarks;
 pub use layers::{exit_index, refusal_of, resets_at_crash, resets_of_closes};
+pub use linearizations::{Linearizations, ObjectCall, ObjectValue};
 pub(crate) use machine::first_violation;
 pub use machine::{Caller, ClockUse, FaultTimer, FinalCall, Machine, Model, StepEnv, Words};
 pub use page_cache::PageCache;
@@ -506,4 +508,6 @@ pub struct Annotations {
     pub lacks_stopwatches: Arc<AtomicBool>,
     /// Whether a condition has had another result with other budgets.
     pub depends_on_budgets: Arc<AtomicBool>,
+    /// Whether a condition on the system has read the history.
+    pub reads_history: Arc<AtomicBool>,
 }
