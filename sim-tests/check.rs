@@ -16,6 +16,7 @@ mod search;
 mod sleep_sets;
 mod spaces;
 mod subsumption;
+mod symbolic;
 mod symmetry;
 mod threads;
 mod whole_runs;

@@ -9,6 +9,7 @@ compile_error!(
      replaces it: unset RUSTFLAGS, or add `--cfg madsim` to it"
 );
 
+mod both_searches;
 mod busy_worlds;
 mod check;
 mod clients;

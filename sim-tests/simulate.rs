@@ -7,5 +7,5 @@ mod layers_on_madsim;
 mod pilot_runs;
 mod quiescence;
 mod refinement;
-mod second_runs;
+pub mod second_runs;
 mod timing;

@@ -176,7 +176,7 @@ fn open_calls_and_liveness_are_decided_with_the_states_on_disk() {
     let folder = temporary();
     let budget = bytes_of_program() + (20 << 20);
     for scenario in ["raft/lease", "master-slave/lasting"] {
-        let check = format!("check {scenario} --json --threads 1");
+        let check = format!("check {scenario} --json --threads 1 --engine compact");
         let in_memory = report(&run(folder.path(), &check));
         assert_eq!(in_memory["verdict"], "holds");
         let spilled = run(folder.path(), &format!("{check} --spill states --max-bytes {budget}"));

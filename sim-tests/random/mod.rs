@@ -16,6 +16,7 @@ mod laws;
 mod mix;
 mod regressions;
 mod subsumption;
+mod symbolic;
 mod table;
 
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
 //! The second run of a seed in a world with clocks, which aims at timeouts.
 
-mod lease;
+pub mod lease;
 
 use std::ops::Range;
 

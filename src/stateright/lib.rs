@@ -516,6 +516,7 @@ fn conclude(
         trace,
         cycle: None,
         missed_goal: None,
+        symbolic: None,
     }
 }
 

@@ -51,7 +51,7 @@ fn largest_proofs(folder: &Path, names: &mut Vec<String>) {
 }
 
 /// The JSON report of `check` by a program.
-fn check(program: &Path, arguments: &str) -> Value {
+pub fn check(program: &Path, arguments: &str) -> Value {
     let mut command = Command::new(program);
     command.env(AS_COMMAND, "1").args(["check", "--json", "--threads", "1"]);
     let output = command.args(arguments.split(' ')).output().expect("the program can be run");
@@ -62,7 +62,7 @@ fn check(program: &Path, arguments: &str) -> Value {
 fn measure(program: &Path, world: &str) -> Measurement {
     let number = |report: &Value, key: &str| report[key].as_f64().expect("it is a number");
     let idle = number(&check(program, &format!("{world} --max-depth 1")), "peak_bytes");
-    let report = check(program, world);
+    let report = check(program, &format!("{world} --engine compact"));
     assert_eq!(report["verdict"], "holds", "{world}");
     let states = number(&report, "states");
     Measurement {
@@ -86,7 +86,7 @@ fn median_runs(programs: &[&Path], world: &str) -> Vec<Measurement> {
     }))
 }
 
-fn stateright_states_per_second(world: &str) -> f64 {
+pub fn stateright_states_per_second(world: &str) -> f64 {
     let (catalogue, mut words) = (scenarios(), world.split(' '));
     let scenario = named(&catalogue, words.next().expect("it has a name")).expect("it is there");
     let mut params = scenario.small.clone();

@@ -2,8 +2,9 @@
 //! stateright is its own `ActorModel`; on that very `ActorModel`, run here, with the property known
 //! to read only the history, and without; on the same world of ours; beside SPIN, on a text of the
 //! yardstick packed by hand; and on a toy whose number of states is known by a formula. And what a
-//! state costs as there are more of them. The last table has the `catalogue`'s largest proofs;
-//! `cargo bench --bench checker -- catalogue` prints only that one.
+//! state costs as there are more of them. The last tables have the `catalogue`'s largest proofs,
+//! and the `symbolic` search. `cargo bench --bench checker -- catalogue` or `-- symbolic` prints
+//! only one.
 //!
 //! Each measurement runs in a process of its own, so that its peak of memory is its own. All of a
 //! table are made in one run, in turn, so that the ratios hold whatever else the machine does.
@@ -14,6 +15,7 @@
 mod actors;
 mod catalogue;
 mod spin;
+mod symbolic;
 mod toy;
 
 use std::collections::BTreeMap;
@@ -112,12 +114,18 @@ fn main() -> ExitCode {
         println!("{states} {transitions} {seconds} {bytes}");
         return ExitCode::SUCCESS;
     }
-    if !std::env::args().any(|argument| argument == "catalogue") {
+    let has_argument = |name| std::env::args().any(|argument| argument == name);
+    if !has_argument("catalogue") && !has_argument("symbolic") {
         yardstick();
         growth();
         toy::table();
     }
-    catalogue::table();
+    if !has_argument("symbolic") {
+        catalogue::table();
+    }
+    if !has_argument("catalogue") {
+        symbolic::table();
+    }
     ExitCode::SUCCESS
 }
 

@@ -42,7 +42,10 @@ pub fn check_after(
     if !found.evidence.skipping_run.is_empty() {
         found.evidence.skipping_run.splice(..1, run[..=last].iter().cloned());
     }
-    found.depth += last;
+    // A symbolic search knows no depth, and has 0 for it.
+    if found.depth > 0 {
+        found.depth += last;
+    }
     found.cycle = found.cycle.map(|cycle| cycle + last);
     match (&mut found.verdict, unjudged) {
         (CheckOutcome::Violated(violation), _) => {

@@ -1,12 +1,12 @@
-//! Explicit-state model checking: explores every interleaving of a small configuration.
+//! Model checking: explores every interleaving of a small configuration.
 //!
 //! [`check()`] takes [`CheckOptions`] and returns a [`Checked`] with a [`Verdict`]. Most tests call
 //! it through `Scenario::check`. `docs/model-checking.md` is the manual.
 //!
 //! # The search
 //!
-//! The search is breadth-first, one level at a time. Each level is the same set of states in
-//! whatever order the states are found, so the counts, the verdict and the counterexample do not
+//! The explicit search is breadth-first, one level at a time. Each level is the same set of states
+//! in whatever order the states are found, so the counts, the verdict and the counterexample do not
 //! depend on the number of threads. The counterexample is the first of the shortest ones, in the
 //! order in which the world lists its actions.
 //!
@@ -32,6 +32,8 @@
 //! reduction and partial-order reduction with sleep sets are optional. Persistent sets and quorum
 //! steps are optional too, but they can only prove that no property is violated. See [`reduce`].
 //!
+//! A large world may go to a symbolic search instead: see [`Engine`].
+//!
 //! The [`scale`] module lets a search use the disk, checkpoints and several processes. The
 //! `stateright` module runs the same worlds in stateright's checker, as a cross-check. Worlds that
 //! are too large to exhaust are searched by novelty, on the same cached transitions.
@@ -40,6 +42,8 @@
 //
 //   novelty          the incomplete search for worlds that are too large to exhaust
 //   passes, guided   choose the searches of a check
+//   choice           whether a search is explicit or symbolic
+//   symbolic         the search with a decision diagram
 //   search           the level loop and the verdict of one search
 //   scale, liveness  several processes and checkpoints; open calls, fair cycles and lassos
 //   worker           expands one state
@@ -59,6 +63,7 @@
 #[doc(hidden)]
 pub mod bfs;
 mod canonical;
+mod choice;
 mod expand;
 mod fallback;
 #[doc(hidden)]
@@ -82,6 +87,7 @@ pub mod state;
 mod store;
 #[doc(hidden)]
 pub mod subsumption;
+mod symbolic;
 mod threads;
 mod worker;
 
@@ -98,9 +104,11 @@ use reduce::{InjectedBug, Reduce, ReductionSummary};
 #[doc(hidden)]
 pub use crate::released::checking::search;
 pub use crate::released::checking::{Checked, Verdict, check, check_with};
+pub use choice::Engine;
 pub use outcome::{CheckOutcome, Stop};
 #[doc(hidden)]
 pub use search::{CutOff, SearchEvidence, search_space};
+pub use symbolic::SymbolicSummary;
 
 /// The model checker and the search order to use.
 #[doc(alias = "engine")]
@@ -215,7 +223,17 @@ pub struct CountedCopies {
 /// If the options select one of stateright's searches. `seedbed::stateright::check` runs those.
 #[doc(hidden)]
 pub fn model_check(instance: &Arc<Instance>, options: CheckOptions) -> SearchResult {
-    model_check_watched(instance, options, None, Watch::NONE)
+    model_check_by(Engine::Explicit, instance, options)
+}
+
+/// [`model_check`] by the explicit search, the symbolic one, or whichever is faster.
+#[doc(hidden)]
+pub fn model_check_by(
+    engine: Engine,
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+) -> SearchResult {
+    model_check_watched(engine, instance, options, None, Watch::NONE)
 }
 
 /// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
@@ -230,7 +248,7 @@ pub fn model_check_with(
     options: CheckOptions,
     scale: &scale::Scale,
 ) -> SearchResult {
-    model_check_watched(instance, options, Some(scale), Watch::NONE)
+    model_check_watched(Engine::Explicit, instance, options, Some(scale), Watch::NONE)
 }
 
 /// How a caller ends the searches of a check early, with [`Stop::Superseded`].
@@ -247,12 +265,13 @@ impl Watch<'_> {
     const NONE: Self = Watch { after_level: &|_| false, is_cancelled: None };
 }
 
-/// [`model_check`], or with a `scale` [`model_check_with`], for a caller that may end it early.
+/// [`model_check_by`], or with a `scale` [`model_check_with`], for a caller that may end it early.
 ///
 /// # Panics
 /// As these do.
 #[doc(hidden)]
 pub fn model_check_watched(
+    engine: Engine,
     instance: &Arc<Instance>,
     options: CheckOptions,
     scale: Option<&scale::Scale>,
@@ -261,9 +280,7 @@ pub fn model_check_watched(
     // A checkpoint has the values of one instance, and a conditional property has its own.
     let scale = scale.filter(|it| it.checkpoint.is_none() || instance.exclusion().is_none());
     let Some(scale) = scale else {
-        let search = |space: &space::Space, options| {
-            search::search_with(space, options, &scale::Scale::default(), watch)
-        };
+        let search = |space: &space::Space, options| choice::search(engine, space, options, watch);
         let found = passes::decided(instance, options, search);
         return passes::livelock::decided(found, instance, options, &search);
     };
@@ -331,6 +348,8 @@ pub struct SearchResult {
     /// A run beyond the stored states that misses a goal. One search is then *incomplete*. The
     /// result of a whole check has the run only if it is a mere suspicion.
     pub missed_goal: Option<Box<MissedGoal>>,
+    /// What only a symbolic search has, if this is its result.
+    pub symbolic: Option<SymbolicSummary>,
 }
 
 /// A run of the world that misses the goal of a liveness property, or seems to. It need not be a
@@ -384,6 +403,7 @@ impl SearchResult {
             trace: Vec::new(),
             cycle: None,
             missed_goal: None,
+            symbolic: None,
         }
     }
 

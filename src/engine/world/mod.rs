@@ -60,6 +60,7 @@ pub use liveness::{GrowingNumber, Growth};
 #[doc(hidden)]
 pub use liveness::{Lasso, Recurrence, remark_on_draws};
 pub(crate) use liveness::{Outlook, Shapes};
+pub(crate) use properties::undecided_histories;
 #[doc(hidden)]
 pub use properties::{AtQuiescence, Evaluator, RunEvidence, no_time_passed};
 pub use properties::{Evaluations, PropertyEvidence, Unit};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, CheckOutcome, Search, Stop};
+use crate::check::{CheckOptions, CheckOutcome, Engine, Search, Stop};
 use crate::process;
 use crate::run::{Agreement, Novelty, NoveltySummary, Report};
 use crate::scenario::{AnyScenario, named};
@@ -49,12 +49,7 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     let (alone, is_first) = (scenarios.len() == 1, options.scale.process.unwrap_or(0) == 0);
     may_save("--save", options.save.as_deref().filter(|_| is_first), alone)?;
     may_save("--html", options.html.as_deref().filter(|_| is_first), alone)?;
-    let is_plain = matches!(how(options).reduce, Reduce::None | Reduce::Dead);
-    if !is_plain && options.engine != Search::Compact {
-        return Err(UsageError(
-            "only the compact engine supports `--reduce`: leave out `--engine`".to_owned(),
-        ));
-    }
+    refuse_options_of_other_engines(options)?;
     scenarios.retain(|scenario| alone || scenario.checkable());
     if let Some(file) = &from {
         scenarios.iter().try_for_each(|scenario| scenario.accepts_origin(catalogue, file))?;
@@ -100,6 +95,23 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         verbatim!("  next: {next}");
     }
     Ok(status)
+}
+
+fn refuse_options_of_other_engines(options: &Check) -> Result<(), UsageError> {
+    let is_symbolic = options.engine.engine() == Engine::Symbolic;
+    let is_compact = options.engine.search() == Search::Compact && !is_symbolic;
+    let is_reduced = !matches!(how(options).reduce, Reduce::None | Reduce::Dead);
+    let refused = [
+        (is_reduced && !is_compact, "--reduce"),
+        (is_symbolic && options.max_depth.is_some(), "--max-depth"),
+        (is_symbolic && options.fingerprints, "--fingerprints"),
+    ];
+    match refused.into_iter().find(|it| it.0) {
+        Some((_, flag)) => Err(UsageError(format!(
+            "only the compact engine supports `{flag}`: leave out `--engine`"
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Reports a failure of the disk or of another process, if there was one.
@@ -157,12 +169,16 @@ fn finished(
 fn default_threads(options: &Check) -> usize {
     let is_limited = options.max_bytes.is_some() || process::threads_max() < usize::MAX;
     let shares_cores = options.budget.is_some() || options.scale.processes > 1;
-    if options.engine != Search::Compact || is_limited || shares_cores { 1 } else { cores() }
+    if options.engine.search() != Search::Compact || is_limited || shares_cores {
+        1
+    } else {
+        cores()
+    }
 }
 
 fn how(options: &Check) -> CheckOptions {
     CheckOptions {
-        search: options.engine,
+        search: options.engine.search(),
         threads: options.threads.unwrap_or_else(|| default_threads(options)),
         states_max: options.max_states,
         depth_max: options.max_depth,
@@ -192,7 +208,8 @@ fn joined(
         return Err(UsageError("`--place-by` needs `--processes`".to_owned()));
     }
     let Some((_, flag)) = flags.into_iter().find(|it| it.0) else { return Ok(None) };
-    if let Some(refused) = how(options).refuses_scale() {
+    let symbolic = (options.engine.engine() == Engine::Symbolic).then_some("the symbolic search");
+    if let Some(refused) = symbolic.or(how(options).refuses_scale()) {
         return Err(UsageError(format!("{refused} does not work with `{flag}`")));
     } else if scenarios.len() > 1 && (flags[0].0 || flags[1].0) {
         return Err(UsageError(format!("`{flag}` needs a single scenario: name one variant")));
@@ -244,8 +261,10 @@ fn one(
     (options, time): (&Check, Option<Duration>),
     scale: Option<&Scale>,
 ) -> Result<Report, UsageError> {
-    let scenario =
-        &if options.reduce.is_some() { scenario.without_own_reduction() } else { scenario.clone() };
+    let mut scenario = scenario.with_engine(options.engine.engine());
+    if options.reduce.is_some() {
+        scenario = scenario.without_own_reduction();
+    }
     let world = &from.map_or_else(|| scenario.small_settings(), |file| file.settings.clone());
     let (settings, mut left_out) = scenario.checked_with(world, &options.set)?;
     let mut steps = None;
@@ -269,7 +288,7 @@ fn one(
         let budget = Novelty { time, ..novelty(options, threads) };
         scenario.search_by_novelty_from((&settings, steps.unwrap_or_default()), budget)?
     } else {
-        searched(scenario, (&settings, steps), (options, time), scale)?
+        searched(&scenario, (&settings, steps), (options, time), scale)?
     };
     if let Some(kept) =
         kept.filter(|kept| kept.is_little() && report.verdict == CheckOutcome::Holds)

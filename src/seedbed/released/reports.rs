@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::Serialize;
 
+use crate::check::reduce::Reduce;
 use crate::check::reduce::Reduction;
 use crate::check::{CountedCopies, Search, Verdict};
 use crate::run::{
@@ -146,6 +147,7 @@ impl CheckReport {
             may_livelock: false,
             novelty: None,
             walk_seed: None,
+            symbolic: None,
             suspected_livelock: None,
             bound: None,
             properties: Vec::new(),
@@ -177,7 +179,15 @@ impl CheckReport {
     /// searches ended.
     #[inline]
     pub fn difference(&self, other: &CheckReport) -> Option<String> {
-        self.clone().current().difference(&other.clone().current())
+        // This type can't say whether its search has merged histories.
+        let [ours, theirs] = [self, other].map(|report| {
+            let mut report = report.clone().current();
+            if let Some(reduction) = &mut report.reduction {
+                reduction.merges_histories = reduction.reduce != Reduce::None;
+            }
+            report
+        });
+        ours.difference(&theirs)
     }
 }
 

@@ -12,7 +12,8 @@ use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
 use crate::check::subsumption;
 use crate::check::{
-    CheckOptions, CheckOutcome, Search, SearchEvidence, SearchResult, model_check_with,
+    CheckOptions, CheckOutcome, Engine, Search, SearchEvidence, SearchResult, model_check_by,
+    model_check_with,
 };
 use crate::process::peak_bytes;
 use crate::protocol::NamedFault;
@@ -34,7 +35,7 @@ use super::vacuity::{
 use super::{Unsupported, library};
 
 /// One search of an instance.
-type Engine<'a> = &'a dyn Fn(&Arc<Instance>, CheckOptions) -> SearchResult;
+type Checker<'a> = &'a dyn Fn(&Arc<Instance>, CheckOptions) -> SearchResult;
 
 impl AnyScenario {
     /// Model-checks the scenario with these settings: explores every interleaving.
@@ -59,6 +60,10 @@ impl AnyScenario {
         steps: &[String],
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
+        if self.engine == Engine::Symbolic && options.search == Search::Compact {
+            let check = |it: &Arc<Instance>, options| model_check_by(Engine::Symbolic, it, options);
+            return self.checked_by((&check, None), (settings, steps), self.own(options));
+        }
         #[cfg(feature = "stateright")]
         let check = crate::stateright::model_check;
         #[cfg(not(feature = "stateright"))]
@@ -92,7 +97,7 @@ impl AnyScenario {
     /// Model-checks the runs that begin with some steps, by an engine that may use a `Scale`.
     pub(super) fn model_check_by(
         &self,
-        (check, scale): (Engine<'_>, Option<&Scale>),
+        (check, scale): (Checker<'_>, Option<&Scale>),
         start: (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
@@ -110,7 +115,7 @@ impl AnyScenario {
     /// `scale` has the engine's checkpoints, disk or processes.
     fn checked_by(
         &self,
-        (check, scale): (Engine<'_>, Option<&Scale>),
+        (check, scale): (Checker<'_>, Option<&Scale>),
         (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
@@ -131,6 +136,14 @@ impl AnyScenario {
         let is_alone = scale.is_none_or(|scale| scale.place().1 == 1);
         let time = crate::process::time_left().map(|it| if is_alone { it } else { Duration::MAX });
         let mut report = self.with_conditional((settings, steps), time, &one_search)?;
+        if report.symbolic.is_some() && report.verdict.violation().is_some() {
+            // Shrinking would leave out the given steps, too.
+            if steps.is_empty() {
+                report = self.shrunk(report);
+            }
+            let note = "the symbolic search found this violation; a shorter run may exist";
+            report.notes.push(note.to_owned());
+        }
         if !scale.is_none_or(Scale::keeps_whole_states) {
             report.note_refused_subsumption(Some(subsumption::NEEDS_WHOLE_STATES));
         }
@@ -140,7 +153,7 @@ impl AnyScenario {
     /// One search of a new instance, for the runs that begin with `steps`.
     pub(super) fn searched_by(
         &self,
-        check: Engine<'_>,
+        check: Checker<'_>,
         (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
@@ -229,6 +242,7 @@ impl AnyScenario {
             in_time: None,
             novelty: None,
             walk_seed: None,
+            symbolic: found.symbolic,
             suspected_livelock: found.missed_goal.as_deref().and_then(SuspectedLivelock::of),
             bound,
             notes,

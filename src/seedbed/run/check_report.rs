@@ -6,7 +6,7 @@ use seedbed_support::plural::{counted, counted_as};
 use serde::Serialize;
 
 use crate::check::reduce::ReductionSummary;
-use crate::check::{CheckOutcome, CountedCopies, Search};
+use crate::check::{CheckOutcome, CountedCopies, Search, SymbolicSummary};
 use crate::trace::Trace;
 use crate::trace::feasible::Feasibility;
 use crate::world::{Expect, FINAL_CALLS, Finding, PropertyEvidence, Settings, Unit};
@@ -102,6 +102,10 @@ pub struct Report {
     /// The seed of the random walk that has found the violation, if one has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub walk_seed: Option<u64>,
+    /// What only a symbolic search has, if this is its report. `transitions` and `depth` then mean
+    /// nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub symbolic: Option<SymbolicSummary>,
     /// A run that seems to violate a liveness property, if an incomplete check has found one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspected_livelock: Option<SuspectedLivelock>,
@@ -174,11 +178,12 @@ impl Report {
         let merges_histories = [self, other]
             .iter()
             .any(|report| report.reduction.as_ref().is_some_and(|it| it.merges_histories));
+        let is_symbolic = self.symbolic.is_some() || other.symbolic.is_some();
         let has_evidence = !self.evidence.is_empty() && !other.evidence.is_empty();
         let is_unreduced = self.reduction.is_none() && other.reduction.is_none();
         let found = |report: &Report| {
             let Report { states, transitions, depth, marks, .. } = report;
-            if report.exhausted && merges_histories {
+            if report.exhausted && (merges_histories || is_symbolic) {
                 return format!("{marks:?}");
             }
             if report.exhausted && counts_less {
@@ -294,15 +299,21 @@ impl Report {
         }
         self.notes.iter().try_for_each(|note| writeln!(f, "  {note}"))?;
         self.novelty.iter().try_for_each(|summary| writeln!(f, "  {summary}"))?;
-        let (states, depth) = (counted(self.states, "state"), self.depth);
-        let transitions = counted(self.transitions, "transition");
-        write!(
-            f,
-            "  {states}, {transitions}, depth {depth}, {}, {:.2} s, {} MB, {}",
-            counted_as(self.histories, "history", "histories"),
-            self.seconds,
-            self.peak_bytes >> 20,
-            self.engine.name()
-        )
+        let mut size = counted(self.states, "state");
+        let mut engine = self.engine.name();
+        if let Some(summary) = &self.symbolic {
+            engine = "symbolic";
+            if self.verdict.stop().is_some() && !summary.proved.is_empty() {
+                writeln!(f, "  what is proved: {}", quoted(&summary.proved))?;
+            }
+            if summary.merges_histories {
+                writeln!(f, "  equivalent histories are omitted; `--reduce none` keeps them")?;
+            }
+        } else {
+            size += &format!(", {}, depth {}", counted(self.transitions, "transition"), self.depth);
+        }
+        let histories = counted_as(self.histories, "history", "histories");
+        let megabytes = self.peak_bytes >> 20;
+        write!(f, "  {size}, {histories}, {:.2} s, {megabytes} MB, {engine}", self.seconds)
     }
 }

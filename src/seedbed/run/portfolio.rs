@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, CheckOutcome, Search, Stop, Watch, model_check_watched};
+use crate::check::{CheckOptions, CheckOutcome, Engine, Search, Stop, Watch, model_check_watched};
 use crate::process;
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Campaign, Effort, Scheduler};
@@ -84,12 +84,13 @@ impl AnyScenario {
         scale: Option<&Scale>,
     ) -> Result<Report, Unsupported> {
         // stateright is a second opinion, which must not show what seedbed has found.
-        if options.search != Search::Compact {
+        // A symbolic search alone has no levels between which a try could run.
+        if options.search != Search::Compact || self.engine == Engine::Symbolic {
             return self.model_check_from(start.0, start.1, options);
         }
         let search = |watch: Watch<'_>| {
             let engine = |instance: &Arc<Instance>, options| {
-                model_check_watched(instance, options, scale, watch)
+                model_check_watched(self.engine, instance, options, scale, watch)
             };
             self.model_check_by((&engine, scale), start, options)
         };

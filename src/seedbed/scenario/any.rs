@@ -5,6 +5,7 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::check::Engine;
 use crate::judge::Model;
 use crate::protocol::identity::StateClasses;
 use crate::protocol::{Bugs, NamedFault, Protocol};
@@ -37,6 +38,8 @@ pub struct AnyScenario {
     pub unaffected: Vec<(&'static str, &'static str)>,
     /// Whether a search has no reduction by default.
     pub(crate) in_full: bool,
+    /// Which search checks its worlds.
+    pub(crate) engine: Engine,
     /// The steps with which every run of a search begins.
     pub(crate) guide: Vec<String>,
     needs_guide: bool,
@@ -90,6 +93,7 @@ impl AnyScenario {
             missing_bugs: fields.missing_bugs.clone(),
             unaffected: fields.unaffected.to_vec(),
             in_full: declared.in_full,
+            engine: Engine::default(),
             guide: declared.guide.clone(),
             needs_guide: declared.needs_guide,
             bugs: declared.bugs.clone(),
@@ -299,6 +303,13 @@ impl AnyScenario {
     #[must_use]
     pub fn with_edit(&self, edit: InstanceEdit) -> AnyScenario {
         AnyScenario { edit: Some(edit), ..self.clone() }
+    }
+
+    /// A copy that is checked by one of seedbed's searches. By default, a test chooses by itself,
+    /// and [`model_check`](Self::model_check) is explicit.
+    #[must_use]
+    pub fn with_engine(&self, engine: Engine) -> AnyScenario {
+        AnyScenario { engine, ..self.clone() }
     }
 
     /// Whether `check` covers only the runs with a [given beginning](Scenario::begins_with).

@@ -21,7 +21,7 @@ use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::check::worker::Worker;
 use crate::world::panics::catch;
-use crate::world::{CALLS_RETURN, Instance, Liveness, System};
+use crate::world::{CALLS_RETURN, Instance, Kind, Liveness, System};
 
 use super::fairness::Fairness;
 use super::irreversible::LocalComponents;
@@ -49,12 +49,27 @@ pub struct Label {
 
 impl Property {
     pub fn all(instance: &Instance) -> impl Iterator<Item = Property> {
-        instance.liveness().map(|(number, name, liveness)| Property {
-            number,
-            name,
-            liveness,
-            is_persistence: instance.is_persistence(number),
-        })
+        instance.liveness().map(|(number, ..)| Property::at(instance, number))
+    }
+
+    /// The property with this position among all properties, which is a liveness property.
+    pub fn at(instance: &Instance, number: usize) -> Property {
+        let property = instance.properties[number];
+        let Kind::Liveness(liveness) = property.kind else { unreachable!("it is of liveness") };
+        let is_persistence = instance.is_persistence(number);
+        Property { number, name: property.name, liveness, is_persistence }
+    }
+
+    /// Why the property means nothing, if no run puts it to the test.
+    pub fn why_vacuous(self) -> String {
+        let name = self.name;
+        if self.may_end() {
+            format!("every run terminates, so \"{name}\" applies to none")
+        } else if self.is_persistence {
+            format!("the goal of \"{name}\" holds in every state: use `always`")
+        } else {
+            format!("no state triggers \"{name}\"")
+        }
     }
 
     /// Evaluates the property's conditions on `system`. They may panic.

@@ -386,10 +386,14 @@ impl<'a> LivenessChecker<'a> {
         let near = self.back.distances(lost.map(|state| (0, state)).collect(), |_, _| true);
         let mut walk = Walk::to_nearest(self, &near)?;
         walk.down(&near, |_, _| true);
-        let reason = format!("after the last step, \"{mark}\" can't be reached without a fault");
-        let violation = Finding::new(self.name, Cause::NoProgress, reason);
-        Some(Lasso { violation, trace: walk.trace, cycle: None })
+        Some(Lasso { violation: lost_mark(self.name, mark), trace: walk.trace, cycle: None })
     }
+}
+
+/// The violation of the property `always_reachable` in a state that can't reach its mark.
+pub fn lost_mark(property: &str, mark: &str) -> Finding {
+    let reason = format!("after the last step, \"{mark}\" can't be reached without a fault");
+    Finding::new(property, Cause::NoProgress, reason)
 }
 
 /// A run in the world, and its position in the graph.

@@ -145,6 +145,7 @@ pub fn search(instance: &Arc<Instance>, seed: u64, round: &Round<'_>) -> (Search
         trace,
         cycle: None,
         missed_goal: None,
+        symbolic: None,
     };
     (result, search.last_novel)
 }

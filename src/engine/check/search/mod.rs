@@ -19,13 +19,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use seedbed_support::plural::counted_as;
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::check::Stop;
 use crate::process;
-use crate::world::{Evaluator, World};
+use crate::world::{Evaluator, World, undecided_histories};
 
 use super::bfs::{Bfs, Counts, Found, omission};
 use super::canonical::dead::{Dead, Proof};
@@ -200,6 +199,7 @@ fn search_once(
         trace,
         cycle,
         missed_goal: search.missed_goal,
+        symbolic: None,
     };
     (Some(found), has_dropped)
 }
@@ -491,10 +491,7 @@ impl<'a> Search<'a> {
                 self.unjudged()
             ),
             0 => return Levels::AllSafe,
-            n => format!(
-                "the history checkers could not decide {}",
-                counted_as(n, "history", "histories")
-            ),
+            n => undecided_histories(n),
         };
         Levels::Stopped(Stop::Undecided(reason))
     }

@@ -171,7 +171,7 @@ impl Search<'_> {
         property: Property,
         components: Option<&LocalComponents>,
     ) -> Result<Option<String>, Stop> {
-        let (shared, name) = (self.shared, property.name);
+        let shared = self.shared;
         match property.liveness {
             Liveness::LeadsTo => {
                 let results = SharedResults::new(shared);
@@ -183,10 +183,7 @@ impl Search<'_> {
                         Ok(cache.get(tables, &state.parts, |it| property.is_exercised(&it.system)))
                     })
                 })?;
-                Ok((!is_exercised).then(|| match property.is_persistence {
-                    true => format!("the goal of \"{name}\" holds in every state: use `always`"),
-                    false => format!("no state triggers \"{name}\""),
-                }))
+                Ok((!is_exercised).then(|| property.why_vacuous()))
             }
             // The runs that are cut off may go on for ever.
             Liveness::InfinitelyOften(_) if self.cut_off.states > 0 => Ok(None),
@@ -195,8 +192,7 @@ impl Search<'_> {
                     let mut search = DepthFirst::new(worker, Cycle(components), share.room);
                     share.any(|packed, _| search.reaches_goal(packed))
                 })?;
-                let reason = || format!("every run terminates, so \"{name}\" applies to none");
-                Ok((!has_cycle).then(reason))
+                Ok((!has_cycle).then(|| property.why_vacuous()))
             }
             Liveness::Eventually | Liveness::AlwaysReachable(_) => Ok(None),
         }

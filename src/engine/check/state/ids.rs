@@ -57,6 +57,24 @@ ids! {
     GuardedId;
     /// The *pair key* of a node's value: a number that no value of another node has.
     PairKey;
+    /// In the symbolic search: what a step changes above a level.
+    AboveId;
+    /// In the symbolic search: a change of the messages between two nodes.
+    ChangeId;
+    /// In the symbolic search: the values of all parts that are no nodes.
+    CommonId;
+    /// In the symbolic search: what a step does to the history.
+    EditId;
+    /// In the symbolic search: a history.
+    HistoryId;
+    /// In the symbolic search: the common parts and the history.
+    KeyId;
+    /// In the symbolic search: the label of a step.
+    LabelId;
+    /// In the symbolic search: a set of steps.
+    SelectionId;
+    /// In the symbolic search: a map of vectors.
+    TransducerId;
 }
 
 macro_rules! indexes {
@@ -71,7 +89,7 @@ macro_rules! indexes {
     )*};
 }
 
-indexes!(ValueId, LocalId, MsgId, DeltaId);
+indexes!(ValueId, LocalId, MsgId, DeltaId, EditId, KeyId);
 
 /// The id of a position in a table.
 #[inline(always)]
@@ -85,6 +103,36 @@ impl ValueId {
     pub const FIRST: ValueId = ValueId(0);
     /// No value has this id.
     pub const NONE: ValueId = ValueId(u32::MAX);
+}
+
+impl MsgId {
+    /// No message has this id.
+    pub const NONE: MsgId = MsgId(u32::MAX);
+}
+
+impl AboveId {
+    /// No change.
+    pub const NOTHING: AboveId = AboveId(0);
+}
+
+impl CommonId {
+    /// The common parts of the first initial state.
+    pub const FIRST: CommonId = CommonId(0);
+}
+
+impl EditId {
+    /// No edit has this id.
+    pub const NONE: EditId = EditId(u32::MAX);
+}
+
+impl KeyId {
+    /// The key of the first initial state.
+    pub const FIRST: KeyId = KeyId(0);
+}
+
+impl TransducerId {
+    /// The map that changes nothing.
+    pub const IDENTITY: TransducerId = TransducerId(0);
 }
 
 impl PairKey {

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use seedbed_checkers::verdict::Verdict as HistoryVerdict;
+use seedbed_support::plural::counted_as;
 use seedbed_support::small::SmallMap;
 
 use crate::process::growth::Announcing;
@@ -161,6 +162,11 @@ impl Evaluator {
     /// How many histories the judges could not decide.
     pub fn undecided(&self) -> u64 {
         self.undecided.load(Ordering::Relaxed)
+    }
+
+    /// Says that the judges could not decide some histories, if that is so.
+    pub(crate) fn undecided_histories(&self) -> Option<String> {
+        (self.undecided() > 0).then(|| undecided_histories(self.undecided()))
     }
 
     /// How many distinct histories were judged, or how many classes if they are merged.
@@ -417,6 +423,11 @@ impl Evaluator {
             )
         })
     }
+}
+
+/// Why a search with this many undecided histories is incomplete.
+pub(crate) fn undecided_histories(count: u64) -> String {
+    format!("the history checkers could not decide {}", counted_as(count, "history", "histories"))
 }
 
 /// Why it is undecided whether time stands still.

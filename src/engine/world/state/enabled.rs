@@ -9,7 +9,7 @@ use crate::world::system::{Part, Status};
 use super::eager::may_free_client;
 use super::global_state::World;
 use super::offers::{Draws, Listing, NodeStep};
-use super::pending::{Armed, InFlightMessage};
+use super::pending::{Armed, InFlightMessage, PendingState};
 use super::probe::Probe;
 use super::topic::Topic;
 
@@ -35,6 +35,21 @@ pub fn is_newest<'a>(
     let link = |flight: &InFlightMessage| (flight.from, flight.to);
     let mut on_link = later.into_iter().take_while(|other| link(other) == link(flight));
     !on_link.any(|newer| newer.msg == flight.msg)
+}
+
+impl PendingState {
+    /// Whether the message at index `n` is due, and waits for no other on its link.
+    pub(crate) fn may_leave_link(&self, n: usize) -> bool {
+        let flight = &self.flights[n];
+        let waits_for = |before: &InFlightMessage| {
+            let same_link = (before.from, before.to) == (flight.from, flight.to);
+            let same_message = before.msg == flight.msg;
+            let lanes = || [before, flight].map(|it| self.instance.lane(it.msg));
+            goes_after(self.instance.link_order(), same_link, same_message, before.wait.ready())
+                && (same_message || stays_behind(lanes()))
+        };
+        !(n > 0 && waits_for(&self.flights[n - 1])) && flight.wait.ready()
+    }
 }
 
 impl World {
@@ -259,18 +274,9 @@ impl World {
 
     /// Whether the message at index `n` can be delivered now.
     pub(crate) fn may_arrive(&self, n: usize) -> bool {
-        let (flights, links) = (&self.waiting.flights, self.system.instance.link_order());
-        let flight = &flights[n];
-        let waits_for = |before: &InFlightMessage| {
-            let same_link = (before.from, before.to) == (flight.from, flight.to);
-            let same_message = before.msg == flight.msg;
-            let lanes = || [before, flight].map(|it| self.system.instance.lane(it.msg));
-            goes_after(links, same_link, same_message, before.wait.ready())
-                && (same_message || stays_behind(lanes()))
-        };
-        !(n > 0 && waits_for(&flights[n - 1]))
-            && flight.wait.ready()
-            && matches!(self.system.node(flight.to).status, Status::Up | Status::Down)
+        let flight = &self.waiting.flights[n];
+        self.waiting.may_leave_link(n)
+            && !self.system.node(flight.to).status.is_deaf()
             && !self.is_held(flight)
     }
 

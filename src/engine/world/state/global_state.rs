@@ -127,9 +127,8 @@ impl World {
 
     /// How many ticks may pass before a message must arrive.
     pub(crate) fn ticks_allowed_by(&self, flight: &InFlightMessage) -> u32 {
-        // A message to a crashed node is lost when it arrives, so its deadline still holds. A
-        // paused or absent node takes no messages, and these don't hold up time.
-        let arrives = matches!(self.system.node(flight.to).status, Status::Up | Status::Down);
+        // A message to a node that takes none does not hold up time.
+        let arrives = !self.system.node(flight.to).status.is_deaf();
         // Nor does one to a closed end, which its protocol never sees.
         let InFlightMessage { from, to, msg, .. } = *flight;
         let arrives =

@@ -6,7 +6,7 @@
 use crate::protocol::NodeId;
 use crate::world::settings::Links;
 use crate::world::step::{Input, Transition, TransitionKind};
-use crate::world::system::Status;
+use crate::world::system::{Instance, Status};
 
 use super::global_state::World;
 use super::pending::InFlightMessage;
@@ -28,14 +28,20 @@ pub enum Fate {
     Noticed,
 }
 
-impl World {
+impl Instance {
     /// Whether a message may stay in flight if its delivery would have no effect. At the head of a
     /// FIFO link it would block the link for ever. With a bounded delay it would stop time, and
     /// with ticks a node's messages to itself always have one.
     pub(crate) fn may_stay(&self, from: NodeId, to: NodeId) -> bool {
-        let instance = &self.system.instance;
-        let bounded = instance.timed() && (instance.settings().delay.is_some() || from == to);
-        instance.settings().links == Links::Unordered && !bounded
+        let bounded = self.timed() && (self.settings().delay.is_some() || from == to);
+        self.settings().links == Links::Unordered && !bounded
+    }
+}
+
+impl World {
+    /// See [`Instance::may_stay`].
+    pub(crate) fn may_stay(&self, from: NodeId, to: NodeId) -> bool {
+        self.system.instance.may_stay(from, to)
     }
 
     /// Classifies the delivery of a message that may stay in flight. For any other message the

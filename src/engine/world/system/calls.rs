@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::protocol::{CallId, Chooser, NodeId, Outcome};
+use crate::protocol::{CallId, Chooser, NodeId, Outcome, ProcessId};
 use crate::world::base::{CALLS_RETURN, Cause, Finding, Op, Ret};
 use crate::world::step::{CrashPoint, EffectSink, Event, Input, Refused, Tearing, TransitionKind};
 
@@ -13,6 +13,22 @@ use super::read_set::Part;
 use super::{Client, Status, System};
 
 impl Client {
+    /// A client that has made no call, and has none planned.
+    pub(crate) fn new(process: ProcessId) -> Client {
+        Client {
+            process,
+            made: 0,
+            open: None,
+            last: None,
+            asked: None,
+            next: None,
+            chooses: false,
+            finals_made: 0,
+            lacks_final_results: false,
+            has_unknown_reply: false,
+        }
+    }
+
     /// Whether `call` is this client's open call.
     #[inline]
     fn has_open(&self, call: CallId) -> bool {
@@ -295,6 +311,17 @@ impl System {
         client.has_unknown_reply = matches!(outcome, Outcome::Ok(ret) if is_unknown(ret));
         client.last = Some((op, outcome));
         self.plan_next_call(index, env.machine);
+    }
+
+    /// Replaces the history by one that has only the open calls. Any step can be taken with that.
+    pub(crate) fn record_only_open_calls(&mut self) {
+        let mut history = Record::new(self.instance.history);
+        for client in &self.clients {
+            if let Some(((call, node), op)) = client.open.zip(client.asked) {
+                history.called(call, node, op);
+            }
+        }
+        self.history = Arc::new(history);
     }
 
     /// Changes the history, if it is recorded.

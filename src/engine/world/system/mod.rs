@@ -80,6 +80,15 @@ pub enum Status {
     Paused,
 }
 
+impl Status {
+    /// Whether messages to such a node stay in flight. A node that is down takes them, and loses
+    /// them.
+    #[inline]
+    pub(crate) fn is_deaf(self) -> bool {
+        matches!(self, Status::Absent | Status::Paused)
+    }
+}
+
 /// How a node went down, as far as anything depends on that. Digests have it as one byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]
@@ -236,18 +245,8 @@ pub struct System {
 impl System {
     /// A system whose nodes have not started.
     pub fn new(instance: Arc<Instance>, machine: &dyn Machine) -> Self {
-        let client = |n: u32| Client {
-            process: ProcessId(u16::try_from(n).expect("parameters are validated")),
-            made: 0,
-            open: None,
-            last: None,
-            asked: None,
-            next: None,
-            chooses: false,
-            finals_made: 0,
-            lacks_final_results: false,
-            has_unknown_reply: false,
-        };
+        let client =
+            |n| Client::new(ProcessId(u16::try_from(n).expect("parameters are validated")));
         let mut system = System::blank(Instance::entered(&instance));
         system.named_left = NamedBudgets::of(instance.layers(), instance.settings());
         let Settings { nodes, clients, .. } = *system.instance.settings();

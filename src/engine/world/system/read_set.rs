@@ -94,6 +94,11 @@ impl Seen {
         }
     }
 
+    /// Removes all nodes.
+    pub(crate) fn forget_nodes(&self) {
+        self.nodes.store(0, Ordering::Relaxed);
+    }
+
     /// Adds everything in another read set.
     pub fn add(&self, other: &Seen) {
         // As in `note`, no update that matters is lost.

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::check::Search;
 use crate::check::reduce::Reduce;
+use crate::check::{Engine, Search};
 use crate::simulate::parse_duration;
 
 use super::values::{bytes, node, page, threads};
@@ -16,7 +16,7 @@ pub struct Check {
     pub scenarios: Vec<String>,
     /// The search engine
     #[arg(long, value_enum, default_value_t)]
-    pub engine: Search,
+    pub engine: EngineArg,
     /// Searches only by novelty, for a minute by default, and without the scenario's guide. This
     /// finds deep bugs in state spaces that are too large to exhaust, and proves nothing
     #[arg(long)]
@@ -122,4 +122,40 @@ pub struct ScaleArgs {
     /// Marks a process that process 0 has started; process 0 reports its errors
     #[arg(long, hide = true)]
     pub started: bool,
+}
+
+/// The values of `--engine`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum EngineArg {
+    /// `compact` for small worlds, and for large ones whichever of `compact` and `symbolic` is
+    /// faster
+    #[default]
+    Auto,
+    /// seedbed's explicit search, breadth-first. Its counterexamples are shortest on any number of
+    /// threads, unless a report says that a seed or the search by novelty has found one
+    Compact,
+    /// seedbed's search with a decision diagram, on one thread
+    Symbolic,
+    /// stateright's breadth-first search. Counterexamples are shortest on one thread
+    StaterightBfs,
+    /// stateright's depth-first search
+    StaterightDfs,
+}
+
+impl EngineArg {
+    pub fn search(self) -> Search {
+        match self {
+            EngineArg::Auto | EngineArg::Compact | EngineArg::Symbolic => Search::Compact,
+            EngineArg::StaterightBfs => Search::StaterightBfs,
+            EngineArg::StaterightDfs => Search::StaterightDfs,
+        }
+    }
+
+    pub fn engine(self) -> Engine {
+        match self {
+            EngineArg::Auto => Engine::Automatic,
+            EngineArg::Symbolic => Engine::Symbolic,
+            _ => Engine::Explicit,
+        }
+    }
 }

@@ -1,0 +1,153 @@
+//! Runs of the interpreter that follow the diagram: paths to a region, and the audit.
+
+use crate::check::Stop;
+use crate::world::{Random, Transition, World};
+
+use super::Symbolic;
+use super::diagram::Set;
+use super::halt::{Halt, Obstacle};
+use super::labels::Selection;
+use super::regions::Region;
+use super::steps::WORK_OF_STEP;
+
+/// The audit has this many states, and one more for each `STATES_PER_SAMPLE`, up to `SAMPLES_MAX`.
+const SAMPLES_MIN: u64 = 20;
+const STATES_PER_SAMPLE: u64 = 1_000;
+const SAMPLES_MAX: u64 = 1_000;
+
+/// A run: its actions with the start first, and the world after each.
+pub struct Run {
+    pub actions: Vec<Transition>,
+    pub worlds: Vec<World>,
+}
+
+impl Run {
+    pub fn last(&self) -> &World {
+        self.worlds.last().expect("a run has a start")
+    }
+
+    pub fn push(&mut self, (action, world): (Transition, World)) {
+        self.actions.push(action);
+        self.worlds.push(world);
+    }
+}
+
+fn not_repeated() -> Halt {
+    Halt::Stop(Stop::NotPure("a step had a different outcome when repeated".to_owned()))
+}
+
+impl Symbolic<'_> {
+    /// Each action of a state with the state after it, by the interpreter alone.
+    pub(super) fn interpret(&mut self, world: &World) -> Vec<(Transition, World)> {
+        let mut actions = world.enabled_with_effect();
+        if self.space.takes_no_ops {
+            actions.extend(world.no_op_deliveries());
+        }
+        self.diagram.work += WORK_OF_STEP * actions.len() as u64;
+        let step = |action| {
+            let mut next = world.next_state(&action).expect("an enabled action can be done");
+            // The clocks stop at the horizon.
+            next.system.overtime = 0;
+            (action, next)
+        };
+        actions.into_iter().map(step).collect()
+    }
+
+    /// A run to one of the `goals`, which are reachable. It is a shortest one among the states that
+    /// have been reached.
+    pub(super) fn run_to(&mut self, goals: &Region) -> Result<Run, Halt> {
+        let [reached, starts] = [&self.reached, &self.starts].map(Region::clone);
+        let mut layers = self.layers(&starts, &reached, goals)?;
+        let first = layers.pop().expect("the goals are a layer");
+        let mut starts = self.space.initial_states();
+        let (world, start) =
+            starts.find(|it| self.contains(&first, &it.0)).ok_or_else(not_repeated)?;
+        let mut run = Run { actions: vec![start], worlds: vec![world] };
+        self.descend(&mut run, layers)?;
+        Ok(run)
+    }
+
+    /// Continues a run to one of the `goals`, which it can reach within `region`.
+    pub(super) fn continue_to(
+        &mut self,
+        run: &mut Run,
+        region: &Region,
+        goals: &Region,
+    ) -> Result<(), Halt> {
+        let last = self.regions.add();
+        self.insert(&last, run.last());
+        let mut layers = self.layers(&last, region, goals)?;
+        layers.pop();
+        self.descend(run, layers)
+    }
+
+    /// The states of a region by their distance from the `goals`, up to the first of the `origins`.
+    fn layers(
+        &mut self,
+        origins: &Region,
+        region: &Region,
+        goals: &Region,
+    ) -> Result<Vec<Region>, Halt> {
+        let mut layers = Vec::new();
+        let mut layer = goals.clone();
+        let mut seen = goals.clone();
+        while self.both(&layer, origins)?.is_empty() {
+            let before = self.predecessors(region, &layer, Selection::all())?;
+            let before = self.without(&before, &seen)?;
+            if before.is_empty() {
+                return Err(not_repeated());
+            }
+            seen = self.either(&seen, &before)?;
+            layers.push(std::mem::replace(&mut layer, before));
+        }
+        layers.push(layer);
+        Ok(layers)
+    }
+
+    /// Takes one step into each layer, from the last layer to the first.
+    fn descend(&mut self, run: &mut Run, layers: Vec<Region>) -> Result<(), Halt> {
+        for layer in layers.iter().rev() {
+            let mut steps = self.interpret(run.last()).into_iter();
+            run.push(steps.find(|(_, next)| self.contains(layer, next)).ok_or_else(not_repeated)?);
+        }
+        Ok(())
+    }
+
+    /// Draws states of a region that is not empty. Each key, and then each value, is equally
+    /// likely.
+    pub(super) fn samples(&self, region: &Region, count: u64) -> Vec<World> {
+        let keys = region.keys();
+        let mut random = Random::new(0);
+        let sample = |_| {
+            let key = keys[random.below(keys.len())];
+            let mut set = region.get(key);
+            let mut vector = Vec::new();
+            while set != Set::UNIT {
+                let edges = self.diagram.edges(set);
+                let edge = edges[random.below(edges.len())];
+                vector.push(edge.value);
+                set = edge.rest;
+            }
+            self.encoding.world_of(self.keys.get(key), &vector)
+        };
+        (0..count).map(sample).collect()
+    }
+
+    /// Tests on a sample that the reached states have all their successors, and violate nothing.
+    pub(super) fn audit(&mut self) -> Result<(), Halt> {
+        let reached = self.reached.clone();
+        let count = SAMPLES_MAX.min(SAMPLES_MIN + self.states / STATES_PER_SAMPLE);
+        for world in self.samples(&reached, count) {
+            for (_, next) in self.interpret(&world) {
+                if !self.contains(&reached, &next) {
+                    return Err(not_repeated());
+                }
+            }
+            if self.evaluator.examine(&world).is_some() {
+                return Err(Obstacle::Unconfirmed.into());
+            }
+            self.check_limits()?;
+        }
+        Ok(())
+    }
+}
