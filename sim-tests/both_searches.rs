@@ -94,7 +94,9 @@ pub fn compare(scenario: &AnyScenario, transitions_max: usize) -> Result<Agreeme
         let is_equal = symbolic.evidence == explicit.evidence;
         return if is_equal { Ok(Agreement::Proof) } else { differ("the evidence differs") };
     }
-    if symbolic.states > explicit.states && symbolic.states == states_with_all_no_ops(scenario) {
+    // The explicit search counts the states of an abstraction if a FIFO queue gets long.
+    let may_differ = symbolic.states > explicit.states || explicit.has_standing;
+    if may_differ && symbolic.states == states_with_all_no_ops(scenario) {
         return Ok(Agreement::ProofWithAllNoOps);
     }
     differ("the counts differ")
