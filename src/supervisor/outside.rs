@@ -109,6 +109,11 @@ impl OutsideFiles {
         self.0.borrow_mut().own.insert(file);
     }
 
+    /// Whether the run has created or emptied `file`.
+    pub(crate) fn is_fresh(&self, file: Identity) -> bool {
+        self.0.borrow().own.contains(&file)
+    }
+
     /// Notes that `file` is read, or is in the way of a new one.
     pub(crate) fn note_read(&self, file: Identity) {
         let record = &mut *self.0.borrow_mut();

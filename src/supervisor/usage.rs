@@ -14,4 +14,6 @@ pub struct Usage {
     pub has_timer: bool,
     /// Whether a thread has read the standard input.
     pub has_read_input: bool,
+    /// Whether another thread than the first one has ended the first process.
+    pub is_ended_by_later_thread: bool,
 }

@@ -5,24 +5,25 @@
 //! error, in the tracer's thread. The step then ends as
 //! [`Failure::Unsupervised`](crate::Failure::Unsupervised), whatever the callers have made of it.
 
-use std::cell::Cell;
+use std::borrow::Cow;
+use std::cell::RefCell;
 use std::fmt::{self, Display};
 use std::io;
 
 use nix::errno::Errno;
 
 /// A failed operation of the tracer.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) struct TracerError {
     /// The name of a system call, or a phrase such as `listing a directory`.
     operation: &'static str,
     errno: Errno,
     /// What the user can do, if that does not follow from `errno`.
-    remedy: Option<&'static str>,
+    remedy: Option<Cow<'static, str>>,
 }
 
 thread_local! {
-    static FIRST: Cell<Option<TracerError>> = const { Cell::new(None) };
+    static FIRST: RefCell<Option<TracerError>> = const { RefCell::new(None) };
 }
 
 /// Whether the tracer has run out of a resource, of which the program has its own or needs none.
@@ -38,22 +39,32 @@ impl TracerError {
     }
 
     pub fn is_recorded() -> bool {
-        FIRST.get().is_some()
+        FIRST.with_borrow(Option::is_some)
     }
 
     /// Records that `operation` has failed with `errno`, and returns that.
     pub fn record(operation: &'static str, errno: Errno, remedy: Option<&'static str>) -> Errno {
-        FIRST.set(FIRST.get().or(Some(TracerError { operation, errno, remedy })));
+        TracerError { operation, errno, remedy: remedy.map(Cow::Borrowed) }.keep_if_first()
+    }
+
+    /// Like [`record`](Self::record), with a remedy that names files.
+    pub fn record_with(operation: &'static str, errno: Errno, remedy: String) -> Errno {
+        TracerError { operation, errno, remedy: Some(remedy.into()) }.keep_if_first()
+    }
+
+    fn keep_if_first(self) -> Errno {
+        let errno = self.errno;
+        FIRST.set(FIRST.take().or(Some(self)));
         errno
     }
 
     /// Replaces the remedy of the recorded error.
     pub fn advise(remedy: &'static str) {
-        FIRST.set(FIRST.get().map(|error| TracerError { remedy: Some(remedy), ..error }));
+        FIRST.set(FIRST.take().map(|error| TracerError { remedy: Some(remedy.into()), ..error }));
     }
 
-    fn remedy(&self) -> Option<&'static str> {
-        self.remedy.or(match self.errno {
+    fn remedy(&self) -> Option<&str> {
+        self.remedy.as_deref().or(match self.errno {
             Errno::EPERM | Errno::EACCES | Errno::ENOSYS => Some(
                 "The supervisor needs Linux 5.11 or newer, and permission for this call. Start a \
                  container with `--security-opt seccomp=unconfined --cap-add SYS_PTRACE`",

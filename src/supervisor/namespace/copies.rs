@@ -1,6 +1,7 @@
 //! What a machine remembers about the copies of the host's files that its programs hold.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -24,6 +25,14 @@ pub(crate) struct Anchored {
     pub links_left: u64,
 }
 
+/// A file or a directory of the host that a program has renamed into a private folder.
+#[derive(Debug)]
+pub(crate) struct MovedIn {
+    pub origin: PathBuf,
+    /// A descriptor that follows the file through further renames.
+    pub file: File,
+}
+
 /// The state of a machine that copies each file of an overlay before a program holds it.
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
@@ -33,6 +42,9 @@ pub(crate) struct Copies {
     pub anchored: BTreeMap<Identity, Anchored>,
     /// The identity of each anchored copy, by that of its original.
     pub by_original: BTreeMap<Identity, Identity>,
+    /// A path for each file of the workspace with several hard links, once a run needs them.
+    pub linked_files: Option<BTreeMap<Identity, PathBuf>>,
+    pub moved_in: Vec<MovedIn>,
     pub outside_locks: Option<MutexGuard<'static, ()>>,
 }
 

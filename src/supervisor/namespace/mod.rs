@@ -19,7 +19,7 @@ pub(crate) use copies::Copies;
 pub(crate) use inodes::{Inodes, Times};
 pub use stored_times::{backdate_directory, times_in_directory};
 #[cfg(supervised)]
-pub(crate) use {copies::Anchored, inodes::Ownership};
+pub(crate) use {copies::Anchored, copies::MovedIn, inodes::Ownership};
 
 use seedbed_support::small::{SmallSet, by_insertion};
 
@@ -153,6 +153,8 @@ pub(crate) struct PrivateFiles {
     /// The entries of the `overlays` that have been copied to the machine. The host's entry is
     /// hidden from then on, even if the copy is removed.
     pub copied: RefCell<BTreeSet<PathBuf>>,
+    /// The folders whose real files no run may change. They may lie in the overlay `/tmp`.
+    pub workspace: Vec<PathBuf>,
     /// Whether the tracer follows the symbolic links in and into the `overlays`. Otherwise Linux
     /// does, and so a link's target must be copied with all that is in it.
     pub follows_links: bool,
@@ -266,6 +268,7 @@ impl Namespace {
             directory,
             overlays,
             copied,
+            workspace: further.to_vec(),
             follows_links: !further.is_empty(),
             copies: OnceCell::new(),
             listings: RefCell::default(),

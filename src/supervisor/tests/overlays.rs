@@ -81,7 +81,7 @@ impl Workspace {
         launch.rules = Rules::V6;
         let before = tree::snapshot(&self.path);
         let run = run_in_overlay(&launch, &self.scratch.join("private"));
-        assert_eq!(tree::snapshot(&self.path), before);
+        assert!(tree::snapshot(&self.path) == before, "{:?} changes a file", launch.arguments);
         run
     }
 
@@ -117,6 +117,54 @@ fn a_change_by_a_descriptor_counts_as_a_change() {
         file.set_permissions(fs::Permissions::from_mode(0o600)).unwrap();
     }));
     assert_eq!(run.changes, [workspace.path.join("c")].into());
+}
+
+#[test]
+fn a_change_by_a_hard_link_from_outside_is_refused() {
+    let by_descriptor = guest(|| {
+        let file = fs::File::open("../outside/twin").unwrap();
+        file.set_permissions(fs::Permissions::from_mode(0o600)).unwrap();
+    });
+    let scripts = [
+        "echo new >>../outside/twin",
+        "truncate -s 0 ../outside/twin",
+        "chmod 600 ../outside/twin",
+        "ln ../outside/twin mine; echo new >mine",
+        "exec 3<../outside/twin; echo new >/proc/self/fd/3",
+        "mv ../outside/twin mine; echo new >mine",
+        "mv ../outside mine; echo new >mine/twin",
+    ];
+    for launch in scripts.map(shell).into_iter().chain([by_descriptor]) {
+        let workspace = Workspace::new();
+        fs::hard_link(workspace.path.join("dir/a"), workspace.path.join("../outside/twin"))
+            .unwrap();
+        let arguments = launch.arguments.clone();
+        let failure = workspace.run(launch).failure;
+        assert!(
+            matches!(&failure, Some(Failure::Unsupervised(it)) if it.contains("workspace/dir/a")),
+            "{arguments:?}: {failure:?}"
+        );
+    }
+    let workspace = Workspace::new();
+    let run = workspace.pass(shell("cd ../outside; ln a twin; echo new >twin; cat a"));
+    assert_eq!(run.stdout, ["new"]);
+}
+
+#[test]
+fn a_file_that_is_moved_into_a_private_folder_is_put_back() {
+    let workspace = Workspace::new();
+    let script = "set -e; cd ../outside; mv a /tmp/backup; mv /tmp/backup ../workspace/dir; \
+                  mv dir ../workspace/void; mv c ../workspace/c; echo new >c; \
+                  echo staged >own; mv own ../workspace";
+    let run = workspace.pass(shell(script));
+    let outside = workspace.path.with_file_name("outside");
+    let text = |name| fs::read_to_string(outside.join(name)).ok();
+    assert_eq!(text("a").unwrap(), "the old text of ../outside/a");
+    assert_eq!(text("dir/a").unwrap(), "the old text of ../outside/dir/a");
+    assert_eq!(text("c").unwrap(), "new\n");
+    assert_eq!(text("c.seedbed-backup").unwrap(), "the old text of ../outside/c");
+    assert!(run.named.contains(&outside.join("c.seedbed-backup")));
+    assert_eq!(text("own"), None);
 }
 
 #[test]

@@ -138,6 +138,9 @@ fn an_option_whose_effect_is_missing_is_refused() {
             assert_eq!(set(socket, level, name, 200), Err(Errno::ENOPROTOOPT), "{level} {name}");
         }
         let udp = UdpSocket::from(udp);
+        udp.connect("127.0.0.1:9").unwrap();
+        let more = nix::sys::socket::MsgFlags::from_bits_retain(MSG_MORE);
+        assert_eq!(nix::sys::socket::send(udp.as_raw_fd(), b"a", more), Err(Errno::EOPNOTSUPP));
         for (may_broadcast, error) in [(false, EACCES), (true, ENETUNREACH)] {
             udp.set_broadcast(may_broadcast).unwrap();
             for to in ["255.255.255.255:9", "127.255.255.255:9"] {

@@ -89,21 +89,26 @@ fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
     }
 }
 
+/// The real path of the file to which `call` makes a hard link, if it does.
+pub(super) fn linked_file(call: &Syscall) -> Option<PathBuf> {
+    let [first, second, .., flags, _] = call.arguments();
+    match call.number() {
+        SYS_link => real_path(&path(call, (WORKING_DIRECTORY, first)).ok()?),
+        SYS_linkat if call.tracee.read_path(second).ok()?.is_empty() => {
+            real_file(&call.tracee.descriptor_path(first as i32))
+        }
+        SYS_linkat if flags as i32 & AT_SYMLINK_FOLLOW != 0 => {
+            real_file(&followed(call, path(call, (first, second)).ok()?))
+        }
+        SYS_linkat => real_path(&path(call, (first, second)).ok()?),
+        _ => None,
+    }
+}
+
 /// The change of a file's attribute or of its number of links that `call` makes, if it succeeds.
 /// Whatever the program writes by a new link also changes the file at its old path.
 fn alteration_of(call: &Syscall) -> Option<Change> {
-    let [first, second, .., flags, _] = call.arguments();
-    let path = match call.number() {
-        SYS_link => real_path(&path(call, (WORKING_DIRECTORY, first)).ok()?)?,
-        SYS_linkat if call.tracee.read_path(second).ok()?.is_empty() => {
-            real_file(&call.tracee.descriptor_path(first as i32))?
-        }
-        SYS_linkat if flags as i32 & AT_SYMLINK_FOLLOW != 0 => {
-            real_file(&followed(call, path(call, (first, second)).ok()?))?
-        }
-        SYS_linkat => real_path(&path(call, (first, second)).ok()?)?,
-        _ => attribute_requests::any_request(call)?.1,
-    };
+    let path = linked_file(call).or_else(|| Some(attribute_requests::any_request(call)?.1))?;
     Some(Change { before: Identity::at(&path), path, effect: Effect::Alters })
 }
 

@@ -241,6 +241,7 @@ impl Drop for Kernel {
     /// file may keep for a later program.
     fn drop(&mut self) {
         self.note_hang();
+        self.restore_moved_files();
         self.tasks
             .processes
             .values()

@@ -113,6 +113,9 @@ impl Kernel {
             if call.arguments()[0] as u8 != 0 {
                 self.note_moment(call.thread, Moment::Exit);
             }
+            if call.process == self.tasks.root {
+                self.usage.is_ended_by_later_thread = call.thread != call.process;
+            }
             self.release_robust_futexes(call.process, None);
         }
         source_coverage::collect(call.tracee);

@@ -76,7 +76,7 @@ fn is_plain(metadata: &Metadata) -> bool {
 }
 
 /// The paths of the host's entries in the directory `shown`, in an order that repeats.
-fn host_paths(shown: &Path) -> io::Result<BTreeSet<PathBuf>> {
+pub(super) fn host_paths(shown: &Path) -> io::Result<BTreeSet<PathBuf>> {
     shown.read_dir()?.map(|entry| Ok(entry?.path())).collect()
 }
 
@@ -225,6 +225,12 @@ impl PrivateFiles {
             if let Some(file) = Identity::at(shown).filter(|_| purpose == Purpose::Watch) {
                 self.copy_links(file)?;
             }
+            match purpose {
+                _ if self.is_mounted(shown) => {}
+                Purpose::Change => self.refuse_link_to_workspace(shown)?,
+                Purpose::Unlink | Purpose::Move => self.refuse_mount_of_workspace(shown)?,
+                _ => {}
+            }
             // A rename would move the host's files.
             let is_busy = purpose == Purpose::Move && self.overlays.iter().any(holds_overlay);
             return if is_busy { Err(Errno::EBUSY) } else { Ok(None) };
@@ -336,7 +342,7 @@ impl PrivateFiles {
 
     /// Whether the host's directory `shown` may be listed for copies. The entries of the others
     /// come and go, and a copy of the directory that has the machines would contain itself.
-    fn is_stable(&self, shown: &Path) -> bool {
+    pub(super) fn is_stable(&self, shown: &Path) -> bool {
         shown != Path::new(TMP) && shown != self.directory && self.directory.parent() != Some(shown)
     }
 

@@ -10,6 +10,7 @@ use crate::identity::Identity;
 use crate::linux::arch::libc::*;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::attribute_requests::{self, Attribute};
+use crate::linux::kernel::changes::linked_file;
 use crate::linux::kernel::path_requests::{Access, Request, path, real_path, request};
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::namespace::PrivateFiles;
@@ -29,6 +30,9 @@ impl Kernel {
         if let Some((attribute, real)) = attribute_requests::any_request(call) {
             self.prepare_attribute(private, attribute, &real)?;
         }
+        if let Some(real) = linked_file(call).filter(|it| !it.starts_with(&private.directory)) {
+            private.refuse_link_to_workspace(&real)?;
+        }
         handler.map_or(Ok(None), |handler| handler(self, call))
     }
 
@@ -39,9 +43,10 @@ impl Kernel {
         attribute: Attribute,
         real: &Path,
     ) -> Result<()> {
-        let Some(file) = Identity::at(real).filter(|_| real.starts_with(&private.directory)) else {
-            return Ok(());
-        };
+        if !real.starts_with(&private.directory) {
+            return private.refuse_link_to_workspace(real);
+        }
+        let Some(file) = Identity::at(real) else { return Ok(()) };
         // The copy of another user's file belongs to this user, so Linux would allow the change.
         let needs_owner = match attribute {
             Attribute::Mode(_) | Attribute::Flags => true,
@@ -66,22 +71,27 @@ impl Kernel {
         private.fill(file)
     }
 
-    /// Fills the placeholders that a rename takes out of the machine's directory.
+    /// Fills the placeholders that a rename takes out of the machine's directory, and guards the
+    /// host's files that it brings in.
     pub(in crate::linux::kernel) fn fill_departing(
         &mut self,
         call: &mut Syscall,
     ) -> Result<Option<Action>> {
         let Some(private) = self.copying_files() else { return Ok(None) };
-        let Some(Request::Rename(from, to, _)) = request(call)? else { return Ok(None) };
+        let Some(Request::Rename(from, to, flags)) = request(call)? else { return Ok(None) };
         let [Some(from), Some(to)] = [from, to].map(|named| real_path(&path(call, named).ok()?))
         else {
             return Ok(None);
         };
-        let inside = match [&from, &to].map(|real| real.starts_with(&private.directory)) {
-            [true, false] => from,
-            [false, true] => to,
+        let (inside, entering) = match [&from, &to].map(|it| it.starts_with(&private.directory)) {
+            [true, false] => (from, (flags & RENAME_EXCHANGE != 0).then_some(to)),
+            [false, true] => (to, Some(from)),
             _ => return Ok(None),
         };
+        if let Some(entering) = entering {
+            private.refuse_links_to_workspace_in(&entering)?;
+            self.note_moving_in(&entering)?;
+        }
         // A watch would notice if the tracer looked for the placeholders in a directory.
         let is_directory = inside.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());
         if is_directory { private.fill_all() } else { private.fill_at(&inside) }.map(|()| None)

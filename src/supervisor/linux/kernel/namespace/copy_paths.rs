@@ -212,6 +212,12 @@ impl Kernel {
         shown: &Path,
         access: Access,
     ) -> Result<PathBuf> {
+        if let Some(private) = self.copying_files().filter(|_| access == Access::Change)
+            && let Some(real) = self.task_link(call, shown).and_then(|it| it.read_link().ok())
+            && !real.starts_with(&private.directory)
+        {
+            private.refuse_link_to_workspace(&real)?;
+        }
         let Some(private) = self.copying_files().filter(|_| !is_generated(shown)) else {
             return self.generate(call, shown);
         };

@@ -4,8 +4,9 @@
 //! `/tmp` over the host's, and `generated` has `/proc` and `/sys`, whose texts are in
 //! `machine_files` and `process_texts`. `metadata` and `directories` answer the calls that look at
 //! files. `copies`, `placeholders`, `copy_paths` and `copy_calls` give each file of an overlay one
-//! identity, and `space` notices when `TMPDIR` is full.
-//! `lookups` records the paths on which a run depends.
+//! identity. `outside_links` guards the workspace against other paths to its files, `moved_in`
+//! restores the host's files, and `space` notices when `TMPDIR` is full. `lookups` records the
+//! paths on which a run depends.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 mod copies;
@@ -18,6 +19,8 @@ mod links;
 mod lookups;
 mod machine_files;
 mod metadata;
+mod moved_in;
+mod outside_links;
 mod overlays;
 mod placeholders;
 mod process_texts;

@@ -163,7 +163,9 @@ impl Kernel {
             }
             _ => None,
         };
-        if transfer.has(libc::MSG_OOB) {
+        // `MSG_MORE` would join datagrams.
+        let is_corked = is_datagram && self.rules >= Rules::V6 && transfer.has(libc::MSG_MORE);
+        if transfer.has(libc::MSG_OOB) || is_corked {
             return Err(Errno::EOPNOTSUPP);
         }
         let messages = match transfer.header {
