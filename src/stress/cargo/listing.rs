@@ -29,7 +29,8 @@ pub struct Test {
 
 /// The name of the test on a `line` of a list.
 fn name_on(line: &str) -> Option<&str> {
-    line.strip_suffix(": test").or(line.strip_suffix(": benchmark"))
+    // libtest-mimic writes `bench`.
+    [": test", ": benchmark", ": bench"].into_iter().find_map(|kind| line.strip_suffix(kind))
 }
 
 /// The list in `output`, around which the binary has printed the two parts of `noise`.
@@ -76,7 +77,7 @@ impl<'a> Lister<'a> {
     pub fn note_on_writes(&self) -> Option<String> {
         let id = &self.binary.id;
         (!self.written.is_empty())
-            .then(|| format!("{id} has written {} to list its tests", named(&self.written)))
+            .then(|| format!("{id} has changed {} to list its tests", named(&self.written)))
     }
 
     fn with_arguments(&self, arguments: &[&str]) -> Case {

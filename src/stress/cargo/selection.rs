@@ -35,6 +35,8 @@ pub struct Selection {
     #[arg(long = "quiet", short = 'q', hide = true)]
     #[arg(aliases = ["nocapture", "no-capture", "show-output"])]
     _output: bool,
+    #[arg(long = "test", hide = true)]
+    _runs_tests: bool,
     #[arg(long = "color", alias = "format", hide = true)]
     _style: Option<String>,
 }

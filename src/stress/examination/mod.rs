@@ -266,7 +266,7 @@ impl Examination<'_> {
         notes.extend(tally.gap.take().filter(|_| !interrupted()));
         if !tally.outside_writes.is_empty() {
             notes.push(format!(
-                "it has written {}, which its runs share",
+                "it has changed {}, which its runs share",
                 named(&tally.outside_writes)
             ));
         }
@@ -289,7 +289,7 @@ impl Examination<'_> {
             let run = if tally.lacks_evidence { "run" } else { "native run" };
             notes.push(format!(
                 "a {run} exits with 0, but libtest reports no passed test: the process has exited \
-                 early, or has run no test"
+                 early, has run no test, or has redirected its output"
             ));
         } else if *status == Status::Vacuous {
             notes.push("no thread has been preempted: it needs more seeds".to_owned());

@@ -14,7 +14,8 @@ pub enum Ending {
 #[derive(Clone, Copy)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code))]
 pub struct Patience {
-    /// The time for which all its threads may wait without a timeout.
+    /// The time for which all its threads may wait without a timeout. A run that has changed files
+    /// and has a socket always gets the [longest](Self::LONGEST) time.
     pub blocked: Duration,
     /// For a test that hangs under a seed, the time for which it may poll or spin. This applies
     /// only while the user's files are unchanged.

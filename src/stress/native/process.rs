@@ -13,7 +13,7 @@ use rustix::process::{Signal, kill_process};
 use seedbed_support::interrupt::interrupted;
 
 use super::ending::{Ending, Patience};
-use super::tree::{Standstill, descendants};
+use super::tree::{Standstill, descendants, has_socket_below};
 use super::watchdog::{Job, Watchdog};
 use crate::case::Case;
 use crate::console;
@@ -84,7 +84,10 @@ impl Inspector<'_> {
         self.next_inspection = now + INSPECTION_INTERVAL;
         match (Standstill::below(watchdog.id()), &self.standstill) {
             (Some(state), Some((earlier, since))) if state == *earlier => {
-                return now - *since >= self.patience.blocked;
+                let blocked = now - *since;
+                let may_restore = || has_socket_below(watchdog.id()) && (self.has_changed_files)();
+                return blocked >= self.patience.blocked
+                    && (blocked >= Patience::LONGEST.blocked || !may_restore());
             }
             (state, _) => self.standstill = state.map(|state| (state, now)),
         }

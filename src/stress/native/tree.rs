@@ -1,6 +1,7 @@
 //! The descendants of a process, as `/proc` shows them.
 
 use std::fs;
+use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
 use rustix::process::Pid;
@@ -38,6 +39,14 @@ pub fn descendants(root: Pid) -> Vec<Pid> {
         }
     }
     found
+}
+
+/// Whether a descendant of `root` has a socket, and so may be waiting for another program.
+pub fn has_socket_below(root: Pid) -> bool {
+    descendants(root).into_iter().any(|process| {
+        let mut files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
+        files.any(|file| file.path().metadata().is_ok_and(|it| it.file_type().is_socket()))
+    })
 }
 
 /// Whether the text of a thread's file `syscall` shows a wait without a timeout.

@@ -21,7 +21,7 @@ use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
 use super::run::{ENDS, PASSES, Plan, Revision, Run};
-use crate::case::Case;
+use crate::case::{Case, Harness};
 use crate::host_files;
 use crate::options::Limits;
 
@@ -212,8 +212,11 @@ impl<'a> Machine<'a> {
             run.end = last_activity;
         }
         run.is_given_up = ending.failure.is_none() && next.is_some() && !is_blocked;
+        // The summary in the output may be that of a child process.
+        let is_ended_by_test =
+            self.case.harness == Harness::Libtest && run.usage.is_ended_by_later_thread;
         run.lacks_evidence = ending.failure == Some(Failure::Exited(0))
-            && self.case.harness.lacks_evidence(&run.stdout.text);
+            && (is_ended_by_test || self.case.harness.lacks_evidence(&run.stdout.text));
         if self.takes_stacks {
             run.stacks = Stacks::recorded_by(tracer);
             let threads = waiting_threads(&[Some(&process)]).into_iter();

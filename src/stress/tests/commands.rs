@@ -22,7 +22,7 @@ pub fn a_write_outside_the_folder_is_named_and_blames_no_later_run() {
     let stress = |script| {
         project.run(&format!("cargo seedbed stress --no-native --seeds 0..3 -- sh -c '{script}'"))
     };
-    stress("echo >../log; echo >own").expect(0, &["has written 1 file of your machine", "/log"]);
+    stress("echo >../log; echo >own").expect(0, &["has changed 1 file of your machine", "/log"]);
     assert!(!project.path("own").exists());
     stress("echo >>../count; test $(wc -l <../count) = 1").expect(3, &["an earlier run has left"]);
     let changes = "its native runs may have changed 2 files of your machine (custom.rs, own)";

@@ -6,8 +6,9 @@ pub fn an_early_exit_is_vacuous() {
     let project = Project::new();
     let parts = ["libtest reports no passed test"];
     let ended = project.run("cargo seedbed test --json --seeds 0..10 exits").expect(3, &parts);
-    assert_eq!(ended.of_tests("/name"), ["exits_always", "exits_natively", "exits_sometimes"]);
-    assert_eq!(ended.of_tests("/verdict"), ["vacuous"; 3]);
+    let names = ["exits_after_a_child", "exits_always", "exits_natively", "exits_sometimes"];
+    assert_eq!(ended.of_tests("/name"), names);
+    assert_eq!(ended.of_tests("/verdict"), ["vacuous"; 4]);
 
     let binary = "$(find target/debug/deps -name 'fixture-*' -type f -executable)";
     let stress =

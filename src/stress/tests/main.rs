@@ -79,6 +79,7 @@ fn main() -> ExitCode {
         agreement::nightly_cargo_nextest_and_seedbed_run_the_same_tests_with_the_same_verdicts,
         evidence::the_settings_of_cargo_and_libtest_apply,
         native::a_native_run_is_killed_if_it_is_blocked_but_not_if_it_is_slow,
+        native::a_native_run_that_waits_for_a_server_may_restore_its_file,
         reports::a_blocked_run_has_its_stacks_and_is_not_said_to_sleep,
         verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];

@@ -1,7 +1,9 @@
 //! Native runs, which do no more harm than `cargo test`.
 
 use std::io::Read;
+use std::net::TcpListener;
 use std::process::{Child, Stdio};
+use std::time::Duration;
 
 use crate::project::Project;
 
@@ -67,6 +69,26 @@ pub fn a_native_run_is_killed_if_it_is_blocked_but_not_if_it_is_slow() {
     let ended = project.run("cargo seedbed stress --json --seeds 0 -- sh script").expect(1, &[]);
     assert_eq!(ended.of_tests("/native/passes"), [4]);
     assert_eq!(ended.of_tests("/native/failures"), [1]);
+    assert!(project.path("lib.rs").exists());
+}
+
+pub fn a_native_run_that_waits_for_a_server_may_restore_its_file() {
+    let project = Project::new();
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = server.local_addr().unwrap().port();
+    // Each simulated run hangs, and the first native run waits for the server.
+    let script = format!(
+        "if [ $$ -ge 5000000 ]; then exec sleep infinity
+         elif mkdir first; then mv lib.rs moved; read </dev/tcp/127.0.0.1/{port}; mv moved lib.rs
+         fi"
+    );
+    project.write("script", &script);
+    std::thread::spawn(move || {
+        let _connection = server.accept();
+        std::thread::sleep(Duration::from_secs(8));
+    });
+    let ended = project.run("cargo seedbed stress --json --seeds 0 -- bash script").expect(3, &[]);
+    assert_eq!(ended.of_tests("/native/failures"), [0]);
     assert!(project.path("lib.rs").exists());
 }
 
