@@ -71,6 +71,14 @@ const ABSENCE_CODES: [&str; 2] = ["404", "410"];
 /// Texts with one of `ABSENCE_PARTS` that are about no key, such as `permission`.
 const NO_ABSENCE: [&str; 4] = ["mission", "hostnotfound", "nosuchhost", "leadernotfound"];
 
+/// What clients print for a read without a value. 204 is HTTP's code for that, and 20 Maelstrom's.
+const NOTHING: [&str; 9] = ["nil", "null", "none", "nx", "empty", "end", "nocontent", "204", "20"];
+
+/// Whether the error of a read may only stand for the absence of a value.
+pub(super) fn may_mean_nothing(error: &Form) -> bool {
+    *error != Form::Nil && NOTHING.contains(&letters(&error.name()).as_str())
+}
+
 impl Cue {
     /// What the words of a status or an error suggest.
     pub fn of(status: &Form) -> Cue {

@@ -84,6 +84,21 @@ pub(super) fn may_matter(name: &str) -> bool {
     purpose(name).is_some()
 }
 
+/// Whether a field of an event with this name can have a meaning, if only for a failed read.
+pub(super) fn may_matter_in_event(name: &str) -> bool {
+    let explanations = ["reason", "cause", "message", "msg", "text", "detail", "details", "why"];
+    may_matter(name) || says_key_exists(name).is_some() || explanations.contains(&&*letters(name))
+}
+
+/// What `true` in a field with this name says about whether the key exists, if anything.
+pub(super) fn says_key_exists(name: &str) -> Option<bool> {
+    match &*letters(name) {
+        "found" | "exists" | "hit" | "present" => Some(true),
+        "notfound" | "missing" | "miss" | "absent" => Some(false),
+        _ => None,
+    }
+}
+
 /// What a field seems to say, if anything.
 pub(super) fn meaning(name: &str, value: &Form) -> Option<Meaning> {
     meaning_of(purpose(name)?, value)

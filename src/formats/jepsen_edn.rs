@@ -12,7 +12,7 @@ use seedbed_support::markup::shortened;
 
 use super::edn::{self, DEEPEST, Form, Plain, Scanner, Step, emit_str, read_one};
 use super::event::{Event, Kind, Labels, Process};
-use super::field_names::{may_matter, repeated};
+use super::field_names::{may_matter_in_event, repeated};
 use super::other_fields::{OtherField, Undefined};
 use super::text::{
     Fault, LONGEST, beginning, beginning_after, faulty, line_feeds, skips_comment, unreadable,
@@ -79,7 +79,7 @@ fn plain_fields(text: &[u8]) -> Option<(Fields, usize)> {
         let Some(place) = FIELDS.iter().position(|known| known.as_bytes() == name) else {
             let text = plain.skip()?;
             fields.other_names.push(String::from_utf8_lossy(name).into_owned().into());
-            if let Some(name) = str::from_utf8(name).ok().filter(|name| may_matter(name)) {
+            if let Some(name) = str::from_utf8(name).ok().filter(|name| may_matter_in_event(name)) {
                 let text = String::from_utf8_lossy(text);
                 let value = edn::parse(0, &text).unwrap_or_else(|_| Form::String(text.into()));
                 fields.others.push(OtherField { name: name.to_owned(), value });
@@ -105,7 +105,7 @@ fn parsed_fields(line: usize, text: &str) -> Result<Fields, Fault> {
     let known = FIELDS.map(|name| map.remove(&Edn::key(name)).map(Form::from));
     let others = map.iter().filter_map(|(name, value)| {
         let name = Form::from(name.clone()).name();
-        may_matter(&name).then(|| OtherField { name, value: value.clone().into() })
+        may_matter_in_event(&name).then(|| OtherField { name, value: value.clone().into() })
     });
     let other_names = map.keys().map(|name| Form::from(name.clone()).name().into()).collect();
     Ok(Fields { known, others: others.collect(), other_names })

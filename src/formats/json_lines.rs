@@ -208,7 +208,7 @@ impl<'a> Visitor<'a> for Line<AsEdn> {
                 "sync" => self.sync = map.next_value()?,
                 "index" => self.index = map.next_value()?,
                 "final?" | "final" => self.is_final = Some(map.next_value::<AsEdn>()?.0),
-                _ if field_names::may_matter(&name) => {
+                _ if field_names::may_matter_in_event(&name) => {
                     let AsEdn(value) = map.next_value()?;
                     other.fields.push(OtherField { name: name.to_string(), value });
                     other.names.push(name);

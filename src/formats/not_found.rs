@@ -39,6 +39,29 @@ pub(super) fn ends_lookup(event: &Event) -> bool {
 
 /// What the `fields` of an event that [ends a lookup](ends_lookup) say about its key, if anything.
 pub(super) fn lookup<'a>(event: &'a Event, fields: &[Field<'a>]) -> Option<Lookup<'a>> {
+    lookup_by_status(event, fields).or_else(|| {
+        let is_failed_read = event.kind != Kind::Ok && is_read(event);
+        let mut all = fields.iter().copied().chain([("value", &event.value)]);
+        let (name, value) = all.find(|field| is_failed_read && suggests_absence(*field))?;
+        Some(Lookup::Unclear(name, value))
+    })
+}
+
+/// Whether any field of a failed read may say that the read has found nothing.
+fn suggests_absence((name, value): Field<'_>) -> bool {
+    match field_names::says_key_exists(name) {
+        Some(exists) => field_names::truth(value) == Some(!exists),
+        // The value of a read of one of several keys is a pair, whose key may be anything.
+        None if name == "value" && value.items().is_some() => false,
+        None if field_names::purpose(name) == Some(Purpose::Error) => {
+            Cue::of(value) == Cue::Absence || cues::may_mean_nothing(value)
+        }
+        None => Cue::of(value) == Cue::Absence,
+    }
+}
+
+/// What the statuses and the errors among `fields` say about the key.
+fn lookup_by_status<'a>(event: &'a Event, fields: &[Field<'a>]) -> Option<Lookup<'a>> {
     let purpose = |(name, _): &Field<'_>| field_names::purpose(name);
     let is_status = |field: &Field<'_>| match purpose(field) {
         Some(Purpose::Status) => !field_names::is_empty(field.1),

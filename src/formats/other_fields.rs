@@ -18,7 +18,7 @@ use super::operations::Values;
 use super::text::{Fault, faulty};
 use super::unread_fields::UnreadFields;
 
-/// A field whose name [may matter](field_names::may_matter).
+/// A field whose name [may matter](field_names::may_matter_in_event).
 #[derive(Debug, PartialEq)]
 pub(super) struct OtherField {
     pub name: String,

@@ -93,7 +93,7 @@ fn fields_of<'a>(
             "final" | "final_" => line.is_final = field_names::truth(value).map(Form::Boolean),
             _ => {
                 other.names.push(path.into());
-                if field_names::may_matter(path) {
+                if field_names::may_matter_in_event(path) {
                     other.fields.push(OtherField { name: path.clone(), value: value.clone() });
                 }
             }

@@ -187,7 +187,14 @@ fn an_event_that_says_that_the_key_is_missing_has_found_nothing() {
         ("ok", "status", &["MISS", "404"], 1),
         ("fail", "error", &ABSENT, 3),
         ("fail", "status", &UNCLEAR, 3),
-        ("fail", "error", &UNCLEAR, 0),
+        ("fail", "error", &["nil", "(nil)", "None", "NX", "END", "204", "20"], 3),
+        ("fail", "error", &UNCLEAR[2..], 0),
+        ("fail", "reason", &["NOT_FOUND", "404"], 3),
+        ("fail", "reason", &FAILED, 0),
+        ("fail", "result", &["MISS"], 3),
+        ("fail", "found", &["false"], 3),
+        ("info", "missing", &["true"], 3),
+        ("info", "missing", &["false"], 0),
         ("fail", "status", &FAILED, 0),
     ] {
         for status in statuses {
