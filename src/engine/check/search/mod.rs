@@ -120,7 +120,7 @@ pub(super) fn search_with(
             shared.evaluator.merge_histories();
         }
         let (found, has_dropped) = search_once(&shared, options, scale, watch);
-        if scale.all(shared.evaluator.has_merged_wrongly()).contains(&true) {
+        if scale.all(shared.evaluator.must_stop_merging()).contains(&true) {
             given_up.merged_histories = true;
             continue;
         }
@@ -291,7 +291,7 @@ impl<'a> Search<'a> {
             let before = self.counts.transitions;
             let mut found = self.expand_level();
             let stopped = self.cut_short(&mut found);
-            if self.peers.scale.all(self.shared.evaluator.has_merged_wrongly()).contains(&true) {
+            if self.peers.scale.all(self.shared.evaluator.must_stop_merging()).contains(&true) {
                 return Levels::Stopped(Stop::Superseded);
             }
             if self.bfs.is_whole() && (!self.proves_dead() || self.gives_up_subsumption(&options)) {
@@ -472,9 +472,9 @@ impl<'a> Search<'a> {
         // How far a level that is not whole has come depends on the threads.
         if self.bfs.is_whole() {
             self.represented = represented;
+            self.histories = summaries.iter().map(|summary| summary.histories).max().unwrap_or(0);
+            self.has_merged = summaries.iter().any(|summary| summary.has_merged);
         }
-        self.histories = summaries.iter().map(|summary| summary.histories).max().unwrap_or(0);
-        self.has_merged = summaries.iter().any(|summary| summary.has_merged);
         self.levels = self.bfs.depth();
         self.shared.interner_mut().commit_counts();
     }
