@@ -40,6 +40,9 @@ fn states_with_all_no_ops(scenario: &AnyScenario) -> usize {
     #[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
     let mut seen = StateSet::from_iter(waiting.clone());
     while let Some(world) = waiting.pop() {
+        if world.system.is_cut_off() {
+            continue;
+        }
         for action in world.enabled_transitions() {
             let next = space.next_state(&world, &action).expect("it is enabled");
             if seen.insert(next.clone()) {
@@ -79,6 +82,14 @@ pub fn compare(scenario: &AnyScenario, transitions_max: usize) -> Result<Agreeme
     if symbolic.verdict.word() != explicit.verdict.word() {
         return differ("the verdicts differ");
     }
+    if explicit.histories > 1 {
+        let states_max = Some(SYMBOLIC_MAX.min(100 * transitions_max));
+        let options = CheckOptions { states_max, ..CheckOptions::default() };
+        let merged = checked(scenario, Engine::Symbolic, options);
+        if merged.verdict.stop().is_none() && merged.verdict.word() != explicit.verdict.word() {
+            return differ(&format!("with merged histories:\n{merged}\nthe verdicts differ"));
+        }
+    }
     if let Some(violation) = symbolic.verdict.violation() {
         let trace = symbolic.counterexample().expect("it has a violation");
         let again = scenario.reproduce(&trace).ok().flatten().and_then(|run| run.violation);
@@ -91,7 +102,7 @@ pub fn compare(scenario: &AnyScenario, transitions_max: usize) -> Result<Agreeme
         return differ("the marks or the histories differ");
     }
     if symbolic.states == explicit.states {
-        let is_equal = symbolic.evidence == explicit.evidence;
+        let is_equal = symbolic.evidence == explicit.evidence && symbolic.bound == explicit.bound;
         return if is_equal { Ok(Agreement::Proof) } else { differ("the evidence differs") };
     }
     // The explicit search counts the states of an abstraction if a FIFO queue gets long.

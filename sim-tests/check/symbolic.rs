@@ -8,7 +8,7 @@ use models::scenarios;
 use seedbed::check::{CheckOptions, CheckOutcome, Engine, Stop};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
-use seedbed::scenario::{AnyScenario, named};
+use seedbed::scenario::{AnyScenario, Property, named};
 use seedbed::testing::TestOptions;
 use seedbed::world::{CALLS_RETURN, Params};
 
@@ -105,6 +105,11 @@ fn no_histories_are_merged_if_a_condition_reads_them() {
             _ => Some((register::Op::Read, ret.map(|it| register::Ret::Value((*it).into())))),
         });
     let reading = plain.clone().always("few calls", |system| system.history.entries().count() < 9);
+    let Property::History(_, _, judge) = plain.properties[0].clone() else { unreachable!() };
+    let judging = plain.clone().always("judged", move |system| {
+        judge(&system.history);
+        true
+    });
     for engine in [Engine::Explicit, Engine::Symbolic] {
         let histories = |scenario: &Scenario<Toy>, options| {
             checked(&scenario.clone().into(), engine, options).histories
@@ -112,6 +117,7 @@ fn no_histories_are_merged_if_a_condition_reads_them() {
         let all = histories(&plain, CheckOptions::full());
         assert!(histories(&plain, CheckOptions::default()) < all, "{engine:?}");
         assert_eq!(histories(&reading, CheckOptions::default()), all, "{engine:?}");
+        assert_eq!(histories(&judging, CheckOptions::default()), all, "{engine:?}");
     }
 }
 
@@ -146,6 +152,41 @@ fn a_world_that_is_left_to_the_explicit_search_is_no_pass() {
         checked(&included("paxos/asks-again", &[]), Engine::Symbolic, CheckOptions::default());
     let reason = report.verdict.stop().expect("it has no verdict").to_string();
     assert!(reason.contains("leaves eager clients"), "{report}");
+}
+
+#[test]
+fn a_world_whose_messages_are_all_ignored_is_idle() {
+    let boot = |_: &mut Toy, _, ctx: &mut Context<Toy>| ctx.send(N0, 0);
+    let scenario = toys(quiet(2), boot, |_, _, _| {}).in_the_end("fine", |_| true);
+    let report = checked(&scenario.into(), Engine::Symbolic, CheckOptions::default());
+    assert!(matches!(report.verdict, CheckOutcome::Vacuous { .. }), "{report}");
+}
+
+#[test]
+fn a_node_that_may_exit_in_each_boot_is_not_quiescent() {
+    let boot = |_: &mut Toy, _, ctx: &mut Context<Toy>| {
+        if ctx.choose(2) == 0 {
+            ctx.exit();
+        }
+    };
+    let scenario = toys(quiet(1), boot, |_, _, _| {}).in_the_end("fine", |_| true);
+    let report = checked(&scenario.into(), Engine::Symbolic, CheckOptions::default());
+    assert!(report.to_string().contains("while a node keeps restarting"), "{report}");
+}
+
+#[test]
+fn an_incomplete_search_proves_nothing_that_is_vacuous() {
+    let scenario = included("dsm/delayed", &["calls=1", "clients=1"]);
+    let mut most = 100;
+    loop {
+        let options = CheckOptions { states_max: Some(most), ..CheckOptions::default() };
+        let report = checked(&scenario, Engine::Symbolic, options);
+        if report.verdict.stop().is_none() {
+            return assert_eq!(report.verdict.word(), "vacuous");
+        }
+        assert!(!report.to_string().contains("what is proved"), "{report}");
+        most += most / 8;
+    }
 }
 
 #[test]

@@ -2,10 +2,12 @@
 
 use seedbed::check::reduce::Reduce;
 use seedbed::check::scale::{Checkpoint, Scale};
-use seedbed::check::{CheckOptions, Search};
+use seedbed::check::{CheckOptions, Engine, Search};
 use seedbed::prelude::*;
 use seedbed::run::Novelty;
 use seedbed::scenario::{AnyScenario, CALLS_RETURN, Clocks, Interchange, Renaming};
+
+use crate::both_searches::{Agreement, checked, compare};
 
 use super::{assert_replays, assert_says, searched};
 
@@ -117,6 +119,32 @@ fn a_bound_before_every_step_or_reply_makes_a_pass_vacuous() {
 }
 
 #[test]
+fn the_symbolic_search_cuts_off_the_same_states() {
+    let agreement = |scenario: Scenario<Ticker>| compare(&scenario.into(), 100_000);
+    let timed = called(Answer::At(2)).nodes(2).clocks(Clocks::Perfect).crashes(1);
+    // The last three are vacuous.
+    for scenario in [
+        low(3, 3),
+        timed,
+        called(Answer::At(9)),
+        low(1, 3).covers(["late"]),
+        low(1, 3).bound("none", |_| false),
+    ] {
+        assert_eq!(agreement(scenario), Ok(Agreement::Proof));
+    }
+    let panicking = low(1, 3).bound("partial", |it| [true][it.nodes().count() - 1]).crashes(1);
+    for (scenario, property) in [
+        (low(2, 2), LOW),
+        (called(Answer::StopsAt(2)), CALLS_RETURN),
+        // This deadlock is a cut-off state.
+        (called(Answer::StopsAt(3)), CALLS_RETURN),
+        (panicking, "well-formed steps"),
+    ] {
+        assert_eq!(agreement(scenario), Ok(Agreement::Violation(property.to_owned())));
+    }
+}
+
+#[test]
 fn stateright_and_threads_give_the_same_counts() {
     let timed = called(Answer::At(2)).nodes(2).clocks(Clocks::Perfect).crashes(1);
     for scenario in [low(3, 3), called(Answer::At(2)).fifo(), timed] {
@@ -219,4 +247,6 @@ fn a_bound_does_not_hide_that_time_stands_still() {
     let scenario = Scenario::<Spinner>::new().nodes(1).clients(0).clocks(Clocks::Perfect);
     let bounded = scenario.bound("one step", |it| it.nodes().all(|node| node.0 == 0));
     assert_says(&searched(&bounded, CheckOptions::default()), &["incomplete", "time has not"]);
+    let symbolic = checked(&bounded.into(), Engine::Symbolic, CheckOptions::default());
+    assert_says(&symbolic, &["incomplete", "time has not"]);
 }

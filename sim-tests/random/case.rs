@@ -203,6 +203,10 @@ impl Case {
                 !forbidden.is_unstable(phases(it)) || excuses(it)
             });
         }
+        if self.has(Bound) {
+            scenario =
+                scenario.bound("low phases", |it| phases(it).iter().flatten().sum::<u8>() < 3);
+        }
         if self.has(Assumes) {
             let names = scenario.properties.iter().map(Property::name);
             for name in Vec::from_iter(names.chain([CALLS_RETURN, FINAL_CALLS])) {

@@ -42,10 +42,12 @@ pub enum Feature {
     /// A second check begins with some given steps.
     Guide,
 
-    // Only tests of their own turn the following two switches on.
+    // Only tests of their own turn the following three switches on.
     EventuallyAlways,
     /// All properties assume that there are no faults of the network or of nodes.
     Assumes,
+    /// A declared bound cuts off some combinations of phases.
+    Bound,
 
     // Only a `Mix` turns the following switches on.
     /// Every boot arms a timer.

@@ -3,7 +3,7 @@
 //! Nothing tells in advance which is faster. So the explicit search begins, and a symbolic one is
 //! attempted each time that the transitions have grown fourfold. An attempt gets a small share of
 //! the work so far, and more for each state that it finds. All work is counted, so the choice is
-//! the same on any machine, and with any number of threads.
+//! the same on any machine, and with any number of threads, unless memory runs short.
 
 use std::cell::{Cell, RefCell};
 use std::time::Instant;
@@ -92,8 +92,12 @@ fn either(space: &Space, options: CheckOptions, watch: Watch<'_>) -> SearchResul
     let after_level = &|transitions| {
         searched.set(searched.get() + transitions as u64);
         is_superseded.set((watch.after_level)(transitions));
-        if is_superseded.get() || searched.get() < next_attempt.get() {
-            return is_superseded.get();
+        // The explicit search may begin again after it has been told to end.
+        if is_superseded.get() || last.borrow().as_ref().is_some_and(|it| is_pass(&it.found)) {
+            return true;
+        }
+        if searched.get() < next_attempt.get() {
+            return false;
         }
         let work = searched.get() * WORK_PER_TRANSITION;
         let allowance = Allowance { least: work / SHARE, most: work * FACTOR_MAX };
@@ -104,7 +108,13 @@ fn either(space: &Space, options: CheckOptions, watch: Watch<'_>) -> SearchResul
     };
     let explicit = search_with(space, options, &Scale::default(), Watch { after_level, ..watch });
     let Some(mut last) = last.take().filter(|_| !is_superseded.get()) else { return explicit };
-    let Some(stop) = explicit.verdict.stop() else { return explicit };
+    if is_pass(&explicit) && last.found.verdict.violation().is_some() {
+        return SearchResult { seconds: begin.elapsed().as_secs_f64(), ..last.found };
+    }
+    // Neither search can be trusted with an impure protocol.
+    let is_limit =
+        |stop: &&Stop| !stop.is_impurity() && !matches!(stop, Stop::InconsistentTraits(_));
+    let Some(stop) = explicit.verdict.stop().filter(is_limit) else { return explicit };
     let is_too_large = match stop {
         Stop::Shortage(shortage) => !matches!(shortage, Shortage::Interrupted | Shortage::Time),
         stop => matches!(stop, Stop::MaxStates(_) | Stop::TablesFull),

@@ -78,12 +78,14 @@ impl GivenUp {
         true
     }
 
-    /// The verdict of the last search. It can't be *holds* if a handler was seen to be impure.
+    /// The verdict of the last search. It is no pass, and gives way to none, if a handler was
+    /// seen to be impure.
     pub fn verdict(&self, last: CheckOutcome) -> CheckOutcome {
         match (last, &self.impurity) {
-            (CheckOutcome::Holds, Some(reason)) => {
-                CheckOutcome::Incomplete { reason: reason.clone() }
-            }
+            (
+                CheckOutcome::Holds | CheckOutcome::Incomplete { reason: Stop::Superseded },
+                Some(reason),
+            ) => CheckOutcome::Incomplete { reason: reason.clone() },
             (last, _) => last,
         }
     }

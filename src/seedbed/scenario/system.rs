@@ -226,11 +226,14 @@ impl<'a, P: Protocol> Record<'a, P> {
         }
     }
 
-    /// Notes the result of `monitor`, if a search has asked for it.
+    /// Notes the result of `monitor`, if a search has asked for it. Otherwise a condition may have
+    /// called the judge, and so reads the history.
     pub(super) fn note_linearizations(&self, monitor: &dyn Fn() -> Option<Linearizations>) {
         if let Some(monitors) = self.monitors {
             let state = monitor();
             monitors.lock().unwrap_or_else(PoisonError::into_inner).push(state);
+        } else {
+            world::Record::note_read();
         }
     }
 

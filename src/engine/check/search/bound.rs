@@ -6,7 +6,7 @@ use crate::check::liveness::cut_off::Objection;
 use crate::check::state::ids::ValueId;
 use crate::check::state::memo::{Memo, memoize};
 use crate::check::{CheckOutcome, Stop};
-use crate::world::{Client, Part, Time};
+use crate::world::{Part, Time};
 
 use super::Search;
 use super::conclusion::{Conclusion, incomplete};
@@ -37,7 +37,6 @@ impl Search<'_> {
         if !shared.instance.has_bound() {
             return Ok(sum);
         }
-        let has_ended_call = |client: &Client| client.made > u16::from(client.open.is_some());
         let own = self.states().each(&|worker, share| {
             let (mut found, mut known) = (CutOff::default(), Memo::<ValueId, Calls>::default());
             share.each(|packed| {
@@ -45,8 +44,7 @@ impl Search<'_> {
                 let (state, tables) = worker.expanded();
                 let calls = memoize(&mut known, state.parts[Part::Calls.index()], || {
                     let system = tables.world(&state.parts, &[]).system;
-                    let has_ended = system.clients.iter().any(has_ended_call);
-                    Calls { is_open: system.is_called(), has_ended }
+                    Calls { is_open: system.is_called(), has_ended: system.has_ended_call() }
                 });
                 found.states += usize::from(is_cut_off);
                 found.has_open_call |= is_cut_off && calls.is_open;

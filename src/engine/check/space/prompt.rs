@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use crate::protocol::NodeId;
 use crate::world::{Instance, Refused, Status, Transition, TransitionKind, World};
 
 /// The world after an action. Where servers are prompt, their answers have arrived.
@@ -43,6 +44,13 @@ pub fn each_arrival(
     (all, begin)
 }
 
+/// Whether an answer reaches a client at once. One that takes no inputs gets the answer later, and
+/// a run ends with a violation.
+pub(crate) fn takes_answer(world: &World, client: NodeId) -> bool {
+    // The client is read in any case, so that no cache takes this result for all clients.
+    world.system.node(client).status == Status::Up && world.system.broken.is_none()
+}
+
 /// The world after `action`, and up to `most` of the arrivals that belong to the action.
 fn with_arrivals(
     world: &World,
@@ -51,10 +59,7 @@ fn with_arrivals(
 ) -> Result<(World, Vec<Transition>), Refused> {
     let (mut next, mut arrivals) = (world.next_state(action)?, Vec::new());
     for (from, to, msg) in std::mem::take(&mut next.waiting.answers) {
-        // A run ends with a violation, and who takes no inputs gets the answer later.
-        let ends = next.system.broken.is_some() || arrivals.len() == most;
-        // The receiver is read in any case, so that no cache takes this result for all receivers.
-        if next.system.node(to).status != Status::Up || ends {
+        if !takes_answer(&next, to) || arrivals.len() == most {
             continue;
         }
         let marks = std::mem::take(&mut next.waiting.marks);

@@ -59,6 +59,8 @@ ids! {
     PairKey;
     /// In the symbolic search: what a step changes above a level.
     AboveId;
+    /// In the symbolic search: the answers of a prompt server that have yet to arrive in a step.
+    AnswersId;
     /// In the symbolic search: a change of the messages between two nodes.
     ChangeId;
     /// In the symbolic search: the values of all parts that are no nodes.

@@ -7,7 +7,7 @@ use crate::check::liveness::fair_sccs::Property;
 use crate::check::state::ids::{CommonId, KeyId, NodeSet};
 use crate::protocol::NodeId;
 use crate::world::panics::catch;
-use crate::world::{Kind, Part, System, World};
+use crate::world::{HistoryForm, Kind, Part, System, World};
 
 use super::Symbolic;
 use super::diagram::{Edge, Set};
@@ -25,7 +25,9 @@ pub enum Condition {
     NodeViolates(NodeId),
     PairViolates(NodeId, NodeId),
     SystemViolates,
+    IsCutOff,
     HasOpenCall,
+    HasEndedCall,
     /// No client has a call to make.
     HasNoFurtherCall,
     /// No client has a call to make, or one that must return.
@@ -59,7 +61,13 @@ impl Symbolic<'_> {
                 let pair = running(one).zip(running(other));
                 pair.is_some_and(|(one, other)| !self.evaluator.are_fine_together(one, other))
             }
-            Condition::SystemViolates => self.evaluator.system(machine, system).is_some(),
+            Condition::SystemViolates => {
+                // No state violates a bound, but its condition may panic.
+                system.is_within_bounds();
+                self.evaluator.system(machine, system).is_some()
+            }
+            Condition::IsCutOff => system.is_cut_off(),
+            Condition::HasEndedCall => system.has_ended_call(),
             Condition::HasOpenCall => system.is_called(),
             Condition::HasNoFurtherCall => !system.may_call(),
             Condition::HasNoCallAhead => !system.has_calls_ahead(),
@@ -105,7 +113,10 @@ impl Symbolic<'_> {
             _ => key.common,
         };
         let memo = (projected, condition, scope);
-        let known = self.caches.selected.get(memo).filter(|_| !self.instance.reads_history());
+        // Nothing notes whether a bound reads the history.
+        let may_read_history = self.instance.reads_history()
+            || self.instance.has_bound() && self.instance.history != HistoryForm::None;
+        let known = self.caches.selected.get(memo).filter(|_| !may_read_history);
         let selected = known.unwrap_or_else(|| {
             let mut world = self.encoding.world_of_key(key);
             let selected = self.select_below(projected, 0, &mut world, (condition, nodes));
@@ -172,7 +183,8 @@ impl Symbolic<'_> {
     /// Some of the vectors of a set that violate an invariant with a key, if any does.
     pub(super) fn violating(&mut self, key: KeyId, set: Set) -> Set {
         let has = |kind| self.instance.properties.iter().any(|property| property.kind == kind);
-        let mut conditions = Vec::from_iter(has(Kind::System).then_some(Condition::SystemViolates));
+        let reads_system = has(Kind::System) || self.instance.has_bound();
+        let mut conditions = Vec::from_iter(reads_system.then_some(Condition::SystemViolates));
         for node in NodeId::all(self.instance.nodes()) {
             conditions.extend(has(Kind::EachNode).then_some(Condition::NodeViolates(node)));
             if has(Kind::EachPair) {

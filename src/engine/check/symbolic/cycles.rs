@@ -1,9 +1,9 @@
 //! Whether a fair run can stay in a region for ever, by the rules of `liveness::fairness`.
 //!
-//! This is the fixpoint of Emerson and Lei: it removes the states that can't fulfil some duty
+//! This is the fixpoint of Emerson and Lei: it removes the states that can't fulfil some constraint
 //! within the region, until none is left to remove. A world has many obligations, and few of them
 //! matter. So the interpreter tries to walk a fair cycle in what is left, and where it fails, it
-//! names the next duty.
+//! names the next constraint.
 
 use std::collections::VecDeque;
 
@@ -15,13 +15,13 @@ use super::labels::{Label, Selection, Wanted};
 use super::regions::Region;
 use super::runs::Run;
 
-/// The most states that the interpreter visits for one duty, and the most rounds of one walk.
+/// The most states that the interpreter visits for one constraint, and the most rounds of one walk.
 const VISITS_MAX: usize = 20_000;
 const ROUNDS_MAX: usize = 1_000;
 
-/// What a run must do again and again.
+/// A fairness constraint: what a run must do again and again.
 #[derive(Clone)]
-pub enum Duty {
+pub enum Constraint {
     /// It discharges this obligation, or visits a state that lacks it.
     Obligation(TransitionKind),
     Take(Wanted),
@@ -33,7 +33,7 @@ pub struct Sought {
     /// The steps of which their cycles consist.
     pub steps: Selection,
     /// What they must do besides being fair. A run that ends takes no step again.
-    pub duty: Option<Duty>,
+    pub constraint: Option<Constraint>,
 }
 
 /// A run that ends, or repeats its last steps for ever.
@@ -54,8 +54,8 @@ impl<'a> Symbolic<'a> {
         sought: &Sought,
         stem: Stem<'_, 'a>,
     ) -> Result<Option<FairRun>, Halt> {
-        let tick = self.instance.timed().then_some(Duty::Obligation(TransitionKind::Tick(1)));
-        let usual = Vec::from_iter(sought.duty.iter().cloned().chain(tick));
+        let tick = self.instance.timed().then_some(Constraint::Obligation(TransitionKind::Tick(1)));
+        let usual = Vec::from_iter(sought.constraint.iter().cloned().chain(tick));
         loop {
             region = self.trimmed(region, sought.steps, &usual)?;
             if region.is_empty() {
@@ -70,11 +70,11 @@ impl<'a> Symbolic<'a> {
                 run = real;
                 walked = self.walk(&mut run, &region, sought)?;
             }
-            let duty = match walked {
+            let constraint = match walked {
                 Ok(cycle) => return Ok(Some(FairRun { run, cycle })),
-                Err(duty) => duty,
+                Err(constraint) => constraint,
             };
-            let smaller = self.fulfilling(&region, sought.steps, &duty)?;
+            let smaller = self.fulfilling(&region, sought.steps, &constraint)?;
             if smaller == region {
                 return Err(Obstacle::Unconfirmed.into());
             }
@@ -82,12 +82,13 @@ impl<'a> Symbolic<'a> {
         }
     }
 
-    /// The states of a region from which a run can end or go on for ever, and fulfil some duties.
+    /// The states of a region from which a run can end or go on for ever, and fulfil some
+    /// constraints.
     pub(super) fn trimmed(
         &mut self,
         mut region: Region,
         steps: Selection,
-        duties: &[Duty],
+        constraints: &[Constraint],
     ) -> Result<Region, Halt> {
         loop {
             let before = region.clone();
@@ -96,8 +97,8 @@ impl<'a> Symbolic<'a> {
             let others = self.without(&region, &staying)?;
             let leaving = self.enabling(&others, Selection::default())?;
             region = self.without(&region, &leaving)?;
-            for duty in duties {
-                region = self.fulfilling(&region, steps, duty)?;
+            for constraint in constraints {
+                region = self.fulfilling(&region, steps, constraint)?;
             }
             if region == before || region.is_empty() {
                 return Ok(region);
@@ -105,16 +106,16 @@ impl<'a> Symbolic<'a> {
         }
     }
 
-    /// The states of a region that can fulfil a duty once without leaving it.
+    /// The states of a region that can fulfil a constraint once without leaving it.
     fn fulfilling(
         &mut self,
         region: &Region,
         steps: Selection,
-        duty: &Duty,
+        constraint: &Constraint,
     ) -> Result<Region, Halt> {
         let steps = Selection { is_for_cycles: true, ..steps };
-        let goals = match duty {
-            Duty::Obligation(action) => {
+        let goals = match constraint {
+            Constraint::Obligation(action) => {
                 let obliged =
                     self.enabling(region, Selection::default().with(Wanted::Event(*action)))?;
                 let discharging =
@@ -122,21 +123,21 @@ impl<'a> Symbolic<'a> {
                 let failing = self.without(&obliged, &discharging)?;
                 self.without(region, &failing)?
             }
-            Duty::Take(wanted) => self.predecessors(region, region, steps.with(*wanted))?,
-            Duty::Visit(states) => self.both(region, states)?,
+            Constraint::Take(wanted) => self.predecessors(region, region, steps.with(*wanted))?,
+            Constraint::Visit(states) => self.both(region, states)?,
         };
         self.reaching(region, &goals, steps)
     }
 
-    /// Continues a run within a region, in rounds that each fulfil all duties, until a round begins
-    /// in the state of an earlier one. Returns the number of steps before that cycle, or the duty
-    /// that the run can't fulfil.
+    /// Continues a run within a region, in rounds that each fulfil all constraints, until a round
+    /// begins in the state of an earlier one. Returns the number of steps before that cycle, or the
+    /// constraint that the run can't fulfil.
     fn walk(
         &mut self,
         run: &mut Run,
         region: &Region,
         sought: &Sought,
-    ) -> Result<Result<Option<usize>, Duty>, Halt> {
+    ) -> Result<Result<Option<usize>, Constraint>, Halt> {
         let mut beginnings = Vec::new();
         while beginnings.len() < ROUNDS_MAX {
             let now = run.worlds.len() - 1;
@@ -152,22 +153,25 @@ impl<'a> Symbolic<'a> {
                     obligations.push(action.kind);
                 }
             }
-            for duty in obligations.into_iter().map(Duty::Obligation).chain(sought.duty.clone()) {
-                if !self.fulfil(run, region, sought.steps, &duty)? {
-                    return Ok(Err(duty));
+            for constraint in
+                obligations.into_iter().map(Constraint::Obligation).chain(sought.constraint.clone())
+            {
+                if !self.fulfil(run, region, sought.steps, &constraint)? {
+                    return Ok(Err(constraint));
                 }
             }
         }
         Err(Obstacle::Unconfirmed.into())
     }
 
-    /// Continues a run by the fewest steps that fulfil a duty. Returns whether it has found any.
+    /// Continues a run by the fewest steps that fulfil a constraint. Returns whether it has found
+    /// any.
     fn fulfil(
         &mut self,
         run: &mut Run,
         region: &Region,
         steps: Selection,
-        duty: &Duty,
+        constraint: &Constraint,
     ) -> Result<bool, Halt> {
         let mut parents = DigestMap::<World, Option<(World, Transition)>>::default();
         parents.insert(run.last().clone(), None);
@@ -176,13 +180,13 @@ impl<'a> Symbolic<'a> {
             self.check_limits()?;
             let mut successors = self.interpret(&world);
             successors.retain(|(action, _)| !action.is_fault());
-            let (is_fulfilled, wanted) = match duty {
-                Duty::Obligation(kind) => {
+            let (is_fulfilled, wanted) = match constraint {
+                Constraint::Obligation(kind) => {
                     let is_enabled = successors.iter().any(|(action, _)| action.kind == *kind);
                     (!is_enabled, Some(Wanted::Discharge(*kind)))
                 }
-                Duty::Take(wanted) => (false, Some(*wanted)),
-                Duty::Visit(states) => (self.contains(states, &world), None),
+                Constraint::Take(wanted) => (false, Some(*wanted)),
+                Constraint::Visit(states) => (self.contains(states, &world), None),
             };
             let mut last = None;
             for (action, next) in successors.into_iter().filter(|_| !is_fulfilled) {

@@ -78,6 +78,7 @@ impl Encoding {
         let mut template = first.clone();
         template.waiting.flights.clear();
         template.waiting.marks.clear();
+        template.waiting.replaced.clear();
         if has_homes {
             // These records have made no call, so any reply to a client of another node is noticed.
             for (index, client) in template.system.clients.iter_mut().enumerate() {

@@ -7,7 +7,7 @@ use seedbed_support::plural::{counted, counted_as};
 use crate::check::SearchEvidence;
 use crate::check::state::ids::id_at;
 use crate::protocol::NodeId;
-use crate::world::{DigestSet, Evaluations, Kind, Skip};
+use crate::world::{DigestSet, Evaluations, Kind, Skip, digest_of};
 
 use super::Symbolic;
 use super::conditions::Condition;
@@ -40,9 +40,11 @@ impl Symbolic<'_> {
                 counts
             });
         }
-        let has_no_cycle = instance.wants_answers() && !self.recurrence.has_step;
+        let cut_off = self.count_cut_off()?;
+        let has_no_cycle =
+            instance.wants_answers() && !cut_off.has_open_call && !self.recurrence.has_step;
         let properties = instance.evidence(&mut |index| all[index].clone());
-        Ok(SearchEvidence { properties, has_no_cycle, ..SearchEvidence::default() })
+        Ok(SearchEvidence { properties, has_no_cycle, cut_off, ..SearchEvidence::default() })
     }
 
     /// Whether there are two nodes or more, and each runs in all its values.
@@ -60,7 +62,9 @@ impl Symbolic<'_> {
         let mut most_states = (0, NodeId(0));
         for (node, values) in NodeId::all(self.instance.nodes()).zip(&self.encoding.nodes) {
             let values = values.values();
-            let states = DigestSet::from_iter(values.iter().map(|it| it.place.timeless())).len();
+            // Memory may be short, so this keeps no copies of the states.
+            let digests = values.iter().map(|it| digest_of(&it.place.timeless()));
+            let states = DigestSet::from_iter(digests).len();
             most_times = most_times.max((values.len() / states.max(1), node));
             most_states = most_states.max((states, node));
         }

@@ -1,9 +1,9 @@
 //! Why a symbolic search ends without a verdict.
 
 use crate::check::Stop;
+use crate::check::reduce::judges_rest;
 use crate::check::space::{Queues, Space};
 use crate::protocol::NodeId;
-use crate::world::Kind;
 
 use super::variables::NODES_MAX;
 
@@ -18,8 +18,8 @@ pub enum Halt {
     Allowance,
     /// A client calls several nodes, so the search must begin again without homes.
     ClientMoves,
-    /// Something reads the history, so the search must begin again without merging histories.
-    HistoryIsRead,
+    /// Histories can't be merged, as when a condition reads them. So the search must begin again.
+    CannotMerge,
     Stop(Stop),
 }
 
@@ -34,9 +34,9 @@ impl From<Obstacle> for Halt {
 pub enum Obstacle {
     #[error("worlds with more than {NODES_MAX} nodes")]
     ManyNodes,
-    #[error("prompt servers")]
+    #[error("prompt servers with properties of the quiescent state")]
     Prompt,
-    #[error("a declared bound")]
+    #[error("a declared bound with liveness properties, or those of the quiescent state")]
     Bound,
     #[error("final calls")]
     FinalPhase,
@@ -54,6 +54,8 @@ pub enum Obstacle {
     TwoNodes,
     #[error("properties of the quiescent state with `ignored=deferred`")]
     DeferredAtQuiescence,
+    #[error("quiescence while a node keeps restarting, or while only a monitor changes")]
+    HiddenChange,
     #[error("conditions of whole runs that panic")]
     Panic,
     #[error("cycles that depend on fair or random choices")]
@@ -70,10 +72,12 @@ impl Obstacle {
             || space.livelock.is_some()
             || space.repeatable.is_some_and(|it| it.together)
             || matches!(space.queues, Queues::Segments | Queues::Backpressure);
+        // These properties are judged by fair rounds, which are not prompt, and ignore a bound.
+        let is_continued = judges_rest(instance) || instance.liveness().next().is_some();
         let all = [
             (instance.nodes() > NODES_MAX, Obstacle::ManyNodes),
-            (instance.settings().prompt, Obstacle::Prompt),
-            (instance.has_bound(), Obstacle::Bound),
+            (instance.settings().prompt && judges_rest(instance), Obstacle::Prompt),
+            (instance.has_bound() && is_continued, Obstacle::Bound),
             (instance.has_final_phase(), Obstacle::FinalPhase),
             (instance.has_connections(), Obstacle::Connections),
             (instance.layers().is_library, Obstacle::Library),
@@ -87,6 +91,7 @@ impl Obstacle {
 
 /// Whether the fair rounds to quiescence may take no-op deliveries that the space lacks.
 fn defers_before_quiescence(space: &Space) -> bool {
-    let has_property = space.instance.properties.iter().any(|it| it.kind == Kind::Quiescent);
-    has_property && !space.takes_no_ops && space.instance.may_stay(NodeId(0), NodeId(1))
+    judges_rest(&space.instance)
+        && !space.takes_no_ops
+        && space.instance.may_stay(NodeId(0), NodeId(1))
 }

@@ -204,6 +204,7 @@ impl Symbolic<'_> {
 
     fn global_steps(&mut self, mut world: World) -> Vec<GlobalStep> {
         let mut actions = Vec::new();
+        // A tick is always offered. Where it changes nothing, it stands for the end of a run.
         if self.instance.timed() {
             actions.push(TransitionKind::Tick(1).into());
         }
@@ -224,8 +225,14 @@ impl Symbolic<'_> {
             self.diagram.work += WORK_OF_STEP;
             let transducer = match action.kind {
                 TransitionKind::Tick(_) => {
-                    let holder = world.system.partition.filter(|_| in_flight == InFlight::Held);
-                    Transducer::Tick(Tick { holder, deaf: 0, awaited: 0, is_for_cycles: false })
+                    let holding_partition =
+                        world.system.partition.filter(|_| in_flight == InFlight::Held);
+                    Transducer::Tick(Tick {
+                        holding_partition,
+                        deaf: 0,
+                        awaited: 0,
+                        is_for_cycles: false,
+                    })
                 }
                 TransitionKind::Partition(partition) if in_flight == InFlight::Dropped => {
                     Transducer::Cut(partition)

@@ -7,6 +7,8 @@ use crate::world::{Node, Part, Timer, Transition, TransitionKind, World};
 pub struct Label {
     pub kind: TransitionKind,
     pub is_fault: bool,
+    /// Whether this is the arrival of a prompt answer. That is a part of an event, and no event.
+    is_answer: bool,
     /// The timers that the step arms anew or disarms.
     replaced: Vec<(NodeId, Timer)>,
     pub marks: Vec<&'static str>,
@@ -23,12 +25,21 @@ impl Label {
         Label {
             kind: action.kind,
             is_fault: action.is_fault(),
+            is_answer: false,
             replaced: next.waiting.replaced.clone(),
             marks: next.waiting.marks.iter().map(|(_, mark)| mark.name).collect(),
             changes_node: nodes.any(|(old, new)| Node::contents(old) != Node::contents(new)),
             changes_client: world.system.clients != next.system.clients,
             is_irreversible: !monotonic.into_iter().all(|part| world.agrees(next, part)),
         }
+    }
+
+    pub fn in_answer(self, is_answer: bool) -> Label {
+        Label { is_answer, ..self }
+    }
+
+    fn is_event(&self, kind: TransitionKind) -> bool {
+        self.kind == kind && !self.is_answer
     }
 }
 
@@ -70,10 +81,10 @@ impl Selection {
     pub fn has(&self, label: &Label) -> bool {
         let is_wanted = match self.wanted {
             Wanted::Any => true,
-            Wanted::Event(kind) => label.kind == kind,
+            Wanted::Event(kind) => label.is_event(kind),
             Wanted::Discharge(kind) => {
                 let mut replaced = label.replaced.iter();
-                label.kind == kind
+                label.is_event(kind)
                     || replaced.any(|(node, timer)| kind == TransitionKind::Fire(*node, *timer))
             }
             Wanted::NoTick => !matches!(label.kind, TransitionKind::Tick(_)),

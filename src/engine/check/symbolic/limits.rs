@@ -87,8 +87,8 @@ impl Symbolic<'_> {
         let is_spent = |limit: &usize| work / WORK_PER_TRANSITION >= *limit as u64;
         if self.encoding.links.longest > MESSAGES_MAX {
             Some(Obstacle::ManyMessages.into())
-        } else if self.evaluator.has_merged_wrongly() {
-            Some(Halt::HistoryIsRead)
+        } else if self.evaluator.must_stop_merging() {
+            Some(Halt::CannotMerge)
         } else if let Some(limit) = self.options.states_max.filter(is_spent) {
             Some(Halt::Stop(Stop::MaxStates(limit)))
         } else if work > earned || work > most && !self.is_exhausted {

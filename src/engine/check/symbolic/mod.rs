@@ -5,12 +5,13 @@
 //! and histories. The diagram stores such a product as a sum.
 //!
 //! The states are those of the world, without any reduction but the merging of histories. Where it
-//! matters how runs end, they include those after all no-op deliveries, and not only the last
-//! chances.
+//! matters how runs end, the search takes every delivery that the receiver ignores. The explicit
+//! search takes one only if the receiver might react to it now or after the next step.
 
 // Each module uses only those below it in this list:
 //
 //   evidence, whole_runs      the verdict: time, open calls, quiescence and liveness
+//   bound                     the states that a declared bound cuts off
 //   cycles, runs              fair cycles; paths and the audit, by the interpreter
 //   reachable, conditions     all states; the states that satisfy a condition
 //   regions                   sets of states with any keys
@@ -22,6 +23,7 @@
 //   limits, halt              when and why a search ends early
 //   variables, diagram, cache
 
+mod bound;
 mod cache;
 mod conditions;
 mod cycles;
@@ -90,7 +92,7 @@ pub struct SymbolicSummary {
     pub merges_histories: bool,
 }
 
-/// The results of operations. They have sets, so a collection of garbage empties them.
+/// The results of operations. They refer to vertices, which a collection of garbage renumbers.
 #[derive(Default)]
 struct Caches {
     images: Cache<(Set, TransducerId), Set>,
@@ -124,16 +126,20 @@ struct Symbolic<'a> {
     regions: Regions,
     starts: Region,
     reached: Region,
+    /// The reached states that are not expanded, because they lie beyond a declared bound.
+    cut_off: Region,
     /// The size of `reached`, and of what the current saturation has found.
     states: u64,
     states_in_progress: u64,
     is_exhausted: bool,
     /// What may be in a cycle, once all states are known.
     recurrence: Recurrence,
-    /// The marks of the initial states.
+    /// The marks of the initial states, and those of the steps once the search for states ends.
     marks: BTreeSet<&'static str>,
     /// The indices of the properties that are proved.
     proved: Vec<usize>,
+    /// Why the first liveness property that no run puts to the test means nothing.
+    vacuous: Option<String>,
     options: CheckOptions,
     allowance: Allowance,
     is_cancelled: Option<&'a AtomicBool>,
@@ -178,7 +184,7 @@ pub(super) fn search(
         let mut found = SearchResult::refused(Stop::Superseded);
         match search.decide(&mut found) {
             Err(Halt::ClientMoves) => has_homes = false,
-            _ if search.evaluator.has_merged_wrongly() => merges_histories = false,
+            _ if search.evaluator.must_stop_merging() => merges_histories = false,
             result => {
                 found.seconds = begin.elapsed().as_secs_f64();
                 return search.attempt(found, result.err());
@@ -213,6 +219,7 @@ impl<'a> Symbolic<'a> {
             current: Rc::default(),
             starts: regions.add(),
             reached: regions.add(),
+            cut_off: regions.add(),
             regions,
             states: 0,
             states_in_progress: 0,
@@ -220,6 +227,7 @@ impl<'a> Symbolic<'a> {
             recurrence: Recurrence::default(),
             marks: BTreeSet::new(),
             proved: Vec::new(),
+            vacuous: None,
             options,
             allowance: Allowance::UNLIMITED,
             is_cancelled: None,
@@ -232,38 +240,48 @@ impl<'a> Symbolic<'a> {
 
     /// Writes the verdict into `found`, with its counterexample or its evidence.
     fn decide(&mut self, found: &mut SearchResult) -> Result<(), Halt> {
-        if let Some(Counterexample { violation, trace, cycle }) = self.first_violation()? {
+        if let Some(Counterexample { violation, trace, cycle }) = self.first_violation(found)? {
             found.verdict = CheckOutcome::Violated(violation);
             found.trace = trace;
             found.cycle = cycle;
             return Ok(());
         }
-        self.audit()?;
-        if let Some(reason) = self.instance.machine.disagreement() {
-            return Err(Halt::Stop(Stop::InconsistentTraits(reason)));
-        }
-        found.evidence = self.evidence()?;
+        self.audit_ends()?;
+        self.check_traits()?;
         found.always_quiescent = self.instance.needs_quiescence();
-        for property in Vec::from_iter(Property::all(&self.instance)) {
-            if let Some(reason) = self.vacuity(property)? {
-                found.verdict = CheckOutcome::Vacuous { reason };
-                return Ok(());
-            }
-        }
-        found.verdict = CheckOutcome::Holds;
+        found.verdict = match self.vacuous.take() {
+            Some(reason) => CheckOutcome::Vacuous { reason },
+            None => CheckOutcome::Holds,
+        };
         Ok(())
     }
 
-    fn first_violation(&mut self) -> Checked {
-        if let Some(violating) = self.explore()? {
+    fn check_traits(&self) -> Result<(), Halt> {
+        let disagreement = self.instance.machine.disagreement();
+        disagreement.map_or(Ok(()), |reason| Err(Halt::Stop(Stop::InconsistentTraits(reason))))
+    }
+
+    /// Judges all properties. Before it counts one as proved, it writes the evidence into `found`.
+    fn first_violation(&mut self, found: &mut SearchResult) -> Checked {
+        let explored = self.explore();
+        // Later steps may begin beyond a declared bound.
+        self.marks.extend(self.steps.marks());
+        if let Some(violating) = explored? {
             return self.counterexample(&violating, &|_| None);
         }
         self.is_exhausted = true;
         let values = Vec::from_iter(self.encoding.nodes.iter().map(|it| it.values().len()));
         self.recurrence = Recurrence::of(self.steps.moves.iter().collect(), &values);
-        if let Some(reason) = self.evaluator.undecided_histories() {
+        let stuck = self.stuck_at_bound()?;
+        if !stuck.is_empty() {
+            return self.counterexample(&stuck, &|_| None);
+        }
+        if let Some(reason) = self.evaluator.undecided_histories().or(self.evaluator.doubt()) {
             return Err(Halt::Stop(Stop::Undecided(reason)));
         }
+        self.audit_states()?;
+        self.check_traits()?;
+        found.evidence = self.evidence()?;
         self.note_proved(&|kind| !matches!(kind, Kind::Quiescent | Kind::Liveness(_)));
         for check in [Self::check_time, Self::check_answers, Self::check_quiescence] {
             if let Some(found) = check(self)? {
@@ -275,7 +293,10 @@ impl<'a> Symbolic<'a> {
             if let Some(found) = self.check_liveness(property)? {
                 return Ok(Some(found));
             }
-            self.proved.push(property.number);
+            match self.vacuity(property)? {
+                Some(reason) => _ = self.vacuous.get_or_insert(reason),
+                None => self.proved.push(property.number),
+            }
         }
         Ok(None)
     }
@@ -310,7 +331,7 @@ impl<'a> Symbolic<'a> {
             let reason = match halt {
                 Halt::Obstacle(obstacle) => refusal(obstacle),
                 Halt::Stop(stop) => stop,
-                Halt::Allowance | Halt::ClientMoves | Halt::HistoryIsRead => Stop::Superseded,
+                Halt::Allowance | Halt::ClientMoves | Halt::CannotMerge => Stop::Superseded,
             };
             if matches!(
                 reason,
@@ -320,12 +341,12 @@ impl<'a> Symbolic<'a> {
             }
             found.verdict = CheckOutcome::Incomplete { reason };
         }
-        let starts = self.starts.clone();
         found.exhausted = self.is_exhausted;
         found.states = usize::try_from(self.states).unwrap_or(usize::MAX);
-        found.depth = usize::from(self.states == self.size(&starts));
+        // An explicit search of an idle world has one level.
+        found.depth = usize::from(self.is_exhausted && self.is_idle());
         found.histories = self.evaluator.histories();
-        found.marks = &self.marks | &self.steps.marks();
+        found.marks = self.marks.clone();
         let merges_histories = self.evaluator.has_merged();
         found.symbolic = Some(SymbolicSummary { proved: self.proved_names(), merges_histories });
         Attempt { found, cause_of_size: is_too_large.then(|| self.cause_of_size()) }

@@ -86,7 +86,7 @@ impl Symbolic<'_> {
 
     /// The inner steps that have a level as their top, if there are any.
     fn inner_steps(&self, level: Level, selection: SelectionId) -> Option<Followed> {
-        let job = Job::new(self.encoding.variables.mover(level)?, Top::Level(level));
+        let job = Job::new(self.encoding.variables.owner(level)?, Top::Level(level));
         Some(Followed { job, above: AboveId::NOTHING, selection })
     }
 

@@ -11,7 +11,7 @@ use super::diagram::Set;
 use super::halt::Halt;
 use super::keys::Rank;
 use super::regions::Region;
-use super::steps::{Above, Top};
+use super::steps::Top;
 use super::successors::Job;
 
 /// The states that have yet to be added, and their keys.
@@ -74,6 +74,7 @@ impl Symbolic<'_> {
         if !violating.is_empty() {
             return Ok(violating);
         }
+        let new = self.within_bounds(key, new);
         for step in &facts.global_steps {
             if !step.keeps_key() {
                 let next = self.key_after(key, step.change);
@@ -83,17 +84,35 @@ impl Symbolic<'_> {
             }
         }
         for node in NodeId::all(self.instance.nodes()) {
-            for place in self.successors(new, 0, Job::new(node, Top::Key)) {
-                let successors = self.caches.listed[place];
-                let Above::Key(change) = **self.steps.above.value(successors.above) else {
-                    unreachable!("an outer step ends at its key")
-                };
-                let next = self.key_after(key, change);
+            let mut ends = Vec::new();
+            self.add_outer_successors(key, new, Job::new(node, Top::Key), &mut ends);
+            for (next, set) in ends {
                 self.keys.note_step(key, next);
-                self.add_to(frontier, next, successors.set);
+                self.add_to(frontier, next, set);
             }
         }
         Ok(Set::EMPTY)
+    }
+
+    /// Adds the successors of a set by the outer steps of a job to `ends`, each with its key.
+    fn add_outer_successors(
+        &mut self,
+        key: KeyId,
+        set: Set,
+        job: Job,
+        ends: &mut Vec<(KeyId, Set)>,
+    ) {
+        for place in self.successors(set, 0, job) {
+            let successors = self.caches.listed[place];
+            match self.end_of_step(key, successors.above) {
+                (next, None) => ends.push((next, successors.set)),
+                (next, Some(answers)) => {
+                    self.enter(next);
+                    self.add_outer_successors(next, successors.set, answers, ends);
+                    self.enter(key);
+                }
+            }
+        }
     }
 
     /// Adds some states to `reached`, with all that follow by inner steps and by the ticks that
@@ -112,8 +131,13 @@ impl Symbolic<'_> {
             if front.is_empty() {
                 return Ok(self.diagram.difference(known, before.get(KeyId::FIRST)));
             }
-            let closed = self.saturate(front, 0);
-            let all = self.diagram.union(known, closed);
+            self.note_cut_off(key, front);
+            let within = self.within_bounds(key, front);
+            let closed = self.saturate(within, 0);
+            let mut all = self.diagram.union(known, closed);
+            if within != front {
+                all = self.diagram.union(all, front);
+            }
             self.reached.set(key, all);
             let added = self.diagram.size(all) - self.diagram.size(known);
             self.states = self.states.saturating_add(added);

@@ -18,6 +18,7 @@ pub struct Move {
     /// The deliveries of the messages that it sends.
     pub sent: Vec<TransitionKind>,
     pub changes_node: bool,
+    pub changes_monitors: bool,
 }
 
 /// What may be in a cycle.
@@ -29,6 +30,9 @@ pub struct Recurrence {
     /// Whether any step but a tick may be in a cycle, and any that changes a node's state or disk.
     pub has_step: bool,
     pub has_change_of_node: bool,
+    /// Whether a step that changes no node may be in a cycle, although it is a restart or changes a
+    /// monitor. The fair rounds to quiescence don't judge such a cycle by its states.
+    pub has_hidden_change: bool,
 }
 
 impl Recurrence {
@@ -45,6 +49,10 @@ impl Recurrence {
                 deliveries: moves.iter().flat_map(|step| step.sent.iter().copied()).collect(),
                 has_step: moves.iter().any(|step| !matches!(step.kind, TransitionKind::Tick(_))),
                 has_change_of_node: moves.iter().any(|step| step.changes_node),
+                has_hidden_change: moves.iter().any(|step| {
+                    let is_restart = matches!(step.kind, TransitionKind::Restart(_));
+                    !step.changes_node && (is_restart || step.changes_monitors)
+                }),
             };
             let before = moves.len();
             moves.retain(|it| {

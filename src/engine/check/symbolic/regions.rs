@@ -11,10 +11,10 @@ use crate::world::World;
 use super::Symbolic;
 use super::diagram::{Combination, Diagram, Set};
 use super::halt::Halt;
-use super::labels::Selection;
+use super::labels::{Selection, Wanted};
 use super::predecessors::Followed;
-use super::steps::{Above, Top};
-use super::successors::Job;
+use super::steps::Top;
+use super::successors::{Job, Successors};
 
 /// For each key, a set of vectors. A clone is another handle of the same region.
 ///
@@ -155,17 +155,46 @@ impl Symbolic<'_> {
             }
         }
         for node in NodeId::all(self.instance.nodes()) {
-            let job = Job::new(node, Top::Key);
-            for place in self.successors(set, 0, job) {
-                let above = self.caches.listed[place].above;
-                let Above::Key(change) = **self.steps.above.value(above) else {
-                    unreachable!("an outer step ends at its key")
-                };
-                if found != set {
-                    let targets = targets.get(self.key_after(key, change));
-                    let more = self.sources(set, targets, 0, Followed { job, above, selection });
-                    found = self.diagram.union(found, more);
-                }
+            if found != set {
+                let job = Job::new(node, Top::Key);
+                let more = self.sources_by_job(key, set, targets, (job, selection));
+                found = self.diagram.union(found, more);
+            }
+        }
+        found
+    }
+
+    /// Like [`outer_sources`](Self::outer_sources), for the steps of one job.
+    fn sources_by_job(
+        &mut self,
+        key: KeyId,
+        set: Set,
+        targets: &Region,
+        (job, selection): (Job, SelectionId),
+    ) -> Set {
+        let mut found = Set::EMPTY;
+        for place in self.successors(set, 0, job) {
+            if found == set {
+                break;
+            }
+            let Successors { above, set: after } = self.caches.listed[place];
+            let (next, answers) = self.end_of_step(key, above);
+            let Some(answers) = answers else {
+                let steps = Followed { job, above, selection };
+                let more = self.sources(set, targets.get(next), 0, steps);
+                found = self.diagram.union(found, more);
+                continue;
+            };
+            // A chain is of the wanted kind if its first step is, or a later one.
+            let any = self.selections.intern(self.selections.value(selection).with(Wanted::Any));
+            let mut cases = vec![(selection, any), (any, selection)];
+            cases.dedup();
+            for (selection, later) in cases {
+                self.enter(next);
+                let leading = self.sources_by_job(next, after, targets, (answers, later));
+                self.enter(key);
+                let more = self.sources(set, leading, 0, Followed { job, above, selection });
+                found = self.diagram.union(found, more);
             }
         }
         found
@@ -191,8 +220,9 @@ impl Symbolic<'_> {
     ) -> Result<Region, Halt> {
         let selection = self.selections.intern(selection);
         self.region_by_key(self.keys_before(region, targets), &mut |this, key| {
-            let inner = this.inner_sources(region.get(key), targets.get(key), 0, selection);
-            let outer = this.outer_sources(key, region.get(key), targets, selection);
+            let set = this.within_bounds(key, region.get(key));
+            let inner = this.inner_sources(set, targets.get(key), 0, selection);
+            let outer = this.outer_sources(key, set, targets, selection);
             this.diagram.union(inner, outer)
         })
     }
@@ -224,7 +254,8 @@ impl Symbolic<'_> {
             self.enter(key);
             let mut has_grown = false;
             while found.get(key) != region.get(key) {
-                let outer = self.outer_sources(key, region.get(key), &found, selection);
+                let set = self.within_bounds(key, region.get(key));
+                let outer = self.outer_sources(key, set, &found, selection);
                 let all = self.diagram.union(found.get(key), outer);
                 let all = self.saturate_backwards(region.get(key), all, 0, selection);
                 if all == found.get(key) {

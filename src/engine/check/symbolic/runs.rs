@@ -1,7 +1,8 @@
 //! Runs of the interpreter that follow the diagram: paths to a region, and the audit.
 
 use crate::check::Stop;
-use crate::world::{Random, Transition, World};
+use crate::check::space::prompt;
+use crate::world::{Cause, Finding, Random, Transition, World};
 
 use super::Symbolic;
 use super::diagram::Set;
@@ -11,7 +12,7 @@ use super::regions::Region;
 use super::steps::WORK_OF_STEP;
 
 /// The audit has this many states, and one more for each `STATES_PER_SAMPLE`, up to `SAMPLES_MAX`.
-const SAMPLES_MIN: u64 = 20;
+const SAMPLES_MIN: u64 = 100;
 const STATES_PER_SAMPLE: u64 = 1_000;
 const SAMPLES_MAX: u64 = 1_000;
 
@@ -45,7 +46,7 @@ impl Symbolic<'_> {
         }
         self.diagram.work += WORK_OF_STEP * actions.len() as u64;
         let step = |action| {
-            let mut next = world.next_state(&action).expect("an enabled action can be done");
+            let mut next = prompt::after(world, &action).expect("an enabled action can be done");
             // The clocks stop at the horizon.
             next.system.overtime = 0;
             (action, next)
@@ -133,21 +134,55 @@ impl Symbolic<'_> {
         (0..count).map(sample).collect()
     }
 
-    /// Tests on a sample that the reached states have all their successors, and violate nothing.
-    pub(super) fn audit(&mut self) -> Result<(), Halt> {
-        let reached = self.reached.clone();
+    /// The reached states that the interpreter audits.
+    fn audited(&self) -> Vec<World> {
         let count = SAMPLES_MAX.min(SAMPLES_MIN + self.states / STATES_PER_SAMPLE);
-        for world in self.samples(&reached, count) {
-            for (_, next) in self.interpret(&world) {
-                if !self.contains(&reached, &next) {
-                    return Err(not_repeated());
-                }
+        self.samples(&self.reached, count.min(2 * self.states))
+    }
+
+    /// Tests on a sample that the reached states have all their successors, and violate no
+    /// invariant.
+    pub(super) fn audit_states(&mut self) -> Result<(), Halt> {
+        let reached = self.reached.clone();
+        for world in self.audited() {
+            let is_cut_off = world.system.is_cut_off();
+            let successors = if is_cut_off { Vec::new() } else { self.interpret(&world) };
+            if is_cut_off != self.contains(&self.cut_off.clone(), &world)
+                || successors.iter().any(|(_, next)| !self.contains(&reached, next))
+            {
+                return Err(not_repeated());
             }
+            // Deadlocks and Zeno states are judged later.
+            let is_of_state = |it: Finding| !it.is_deadlock() && it.cause != Cause::Timelock;
+            if self.evaluator.so_far(&world).is_some_and(is_of_state) {
+                return Err(Obstacle::Unconfirmed.into());
+            }
+            self.check_limits()?;
+        }
+        Ok(())
+    }
+
+    /// Tests on a sample that what follows the reached states violates nothing either.
+    pub(super) fn audit_ends(&mut self) -> Result<(), Halt> {
+        for world in self.audited() {
             if self.evaluator.examine(&world).is_some() {
                 return Err(Obstacle::Unconfirmed.into());
             }
             self.check_limits()?;
         }
         Ok(())
+    }
+
+    /// Whether the explicit search would find no state but the initial ones.
+    pub(super) fn is_idle(&mut self) -> bool {
+        let starts = self.starts.clone();
+        let space = self.space;
+        space.initial_states().all(|(world, _)| {
+            let mut actions = space.transitions(&world).into_iter();
+            let stays = |action| {
+                space.next_state(&world, &action).is_ok_and(|next| self.contains(&starts, &next))
+            };
+            world.system.is_cut_off() || actions.all(stays)
+        })
     }
 }

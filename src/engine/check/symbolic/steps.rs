@@ -3,22 +3,28 @@
 //! The interpreter runs in a world with one real node, and at most one message. Its result is kept
 //! under the common parts that it has read.
 //!
-//! A step is *inner* if it changes no common part, and reads none but those of its key's *context*.
-//! All keys with one context share the results of their inner steps. Other steps are *outer*.
+//! A step is *inner* if it changes no common part, and reads none but those of its key's *context*:
+//! the partition, the time, the monitors, and the budgets if a crash may tear a step. All keys with
+//! one context share the results of their inner steps. Other steps are *outer*.
+//!
+//! A step of a prompt server changes several nodes. So it is a chain of outer steps: the server's,
+//! and then one for each answer. The states within a chain are no states of the world.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
 use crate::check::expand::cycles::UrgentSteps;
+use crate::check::space::prompt::takes_answer;
 use crate::check::space::repeatable::may_repeat;
 use crate::check::state::ids::{
-    AboveId, ChangeId, CommonId, EditId, LabelId, MsgId, TransducerId, ValueId,
+    AboveId, AnswersId, ChangeId, CommonId, EditId, LabelId, MsgId, TransducerId, ValueId,
 };
 use crate::check::state::interner::Table;
 use crate::protocol::NodeId;
 use crate::world::{
-    Cause, DigestMap, DigestSet, Part, Record, Seen, Topic, Transition, TransitionKind, World,
+    Cause, DigestMap, DigestSet, InFlightMessage, Part, Record, Seen, Topic, Transition,
+    TransitionKind, World,
 };
 
 use super::Symbolic;
@@ -42,6 +48,8 @@ pub enum Subject {
     Clients,
     Fault,
     Arrival(MsgId),
+    /// The first of some answers of a prompt server. They are in no link.
+    Answers(AnswersId),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -80,7 +88,11 @@ pub enum Above {
         change: ChangeId,
         further: AboveId,
     },
-    Key(KeyChange),
+    Key {
+        change: KeyChange,
+        /// The answers with which the step goes on.
+        answers: Option<AnswersId>,
+    },
 }
 
 #[derive(Clone, Copy)]
@@ -108,11 +120,12 @@ pub struct Steps {
     by_reads: DigestMap<(Query, Common), Range<u32>>,
     pub above: Table<Above, AboveId>,
     pub labels: Table<Label, LabelId>,
+    pub answers: Table<Vec<InFlightMessage>, AnswersId>,
     /// The edits of histories. Each is known by the calls before it, and by what it makes of a
     /// history that has only the open calls. `samples` has one step that makes it.
     edits: Table<(ValueId, Arc<Record>), EditId>,
     pub samples: Vec<(World, Transition)>,
-    /// The steps and ticks that change no common part for good.
+    /// The steps and ticks that are neither faults nor irreversible.
     pub moves: DigestSet<Move>,
     pub urgent: UrgentSteps,
 }
@@ -127,6 +140,7 @@ impl Steps {
             by_reads: DigestMap::default(),
             above,
             labels: Table::default(),
+            answers: Table::default(),
             edits: Table::default(),
             samples: Vec::new(),
             moves: DigestSet::default(),
@@ -182,6 +196,9 @@ impl Symbolic<'_> {
         let me = query.node;
         let mut world = self.world_of_query(query);
         self.diagram.work += WORK_OF_STEP;
+        if let Subject::Answers(answers) = query.subject {
+            return self.learn_answer(query, answers, world, reads);
+        }
         if query.subject == Subject::Own && !self.instance.timed() && may_repeat(&world, me) {
             return Err(Obstacle::Retransmissions.into());
         }
@@ -208,9 +225,44 @@ impl Symbolic<'_> {
                 let next = world.next_state(action).expect("an enabled action can be done");
                 *reads |= self.common_reads(&next.system.seen);
                 self.check_locality(&world, &next, me)?;
-                self.add_step(query, (&world, action, &next));
+                self.note_move(query, (&world, action, &next));
+                self.add_step(query, (&world, action), next);
             }
         }
+        self.check_limits()
+    }
+
+    /// Learns what becomes of the first of some `answers`, by the rules of `space::prompt`.
+    fn learn_answer(
+        &mut self,
+        query: Query,
+        answers: AnswersId,
+        mut world: World,
+        reads: &mut u8,
+    ) -> Result<(), Halt> {
+        let answers = Arc::clone(self.steps.answers.value(answers));
+        answers.iter().for_each(|answer| world.waiting.insert_flight(*answer));
+        let (from, to, msg) = answers[0].what();
+        let arrival = Transition::from(TransitionKind::Deliver(from, to, msg));
+        let mut later = &answers[1..];
+        let mut next = world.clone();
+        // That part says whether the run has ended.
+        *reads |= 1 << Part::Ghosts.index();
+        if takes_answer(&world, to) {
+            next.system.seen = Seen::default();
+            let draws = !next.perform(&arrival).expect("the answer is in flight").is_empty();
+            *reads |= self.common_reads(&next.system.seen);
+            self.check_locality(&world, &next, to)?;
+            if draws {
+                // All these answers stay in flight, and arrive in steps of their own.
+                next = world.clone();
+                later = &[];
+            } else {
+                self.note_move(query, (&world, &arrival, &next));
+            }
+        }
+        next.waiting.answers = later.iter().map(InFlightMessage::what).collect();
+        self.add_step(query, (&world, &arrival), next);
         self.check_limits()
     }
 
@@ -229,6 +281,7 @@ impl Symbolic<'_> {
             Subject::Own => vec![Topic::Timers(node), Topic::Resume(node), Topic::Restart(node)],
             Subject::Fault => vec![Topic::Faults(node)],
             Subject::Arrival(_) => vec![Topic::Arrival(0)],
+            Subject::Answers(_) => Vec::new(),
             Subject::Clients => {
                 let mut topics = Vec::new();
                 for (index, client) in world.system.clients.iter().enumerate() {
@@ -265,17 +318,62 @@ impl Symbolic<'_> {
         Ok(())
     }
 
-    fn add_step(&mut self, query: Query, (world, action, next): (&World, &Transition, &World)) {
+    /// Removes from a world the answers that arrive in the step which has led to it.
+    fn take_answers(&mut self, next: &mut World) -> Option<AnswersId> {
+        let flights = &mut next.waiting.flights;
+        let take = |answer| {
+            let index = flights.iter().position(|flight| flight.what() == answer);
+            flights.remove(index.expect("an answer is in flight"))
+        };
+        let answers = Vec::from_iter(next.waiting.answers.drain(..).map(take));
+        (!answers.is_empty()).then(|| self.steps.answers.intern(answers))
+    }
+
+    /// Whether a step of a node may lead across a declared bound. Saturation could not stop there.
+    fn may_cross_bound(&self, node: NodeId, [from, to]: [ValueId; 2]) -> bool {
+        let visible = |value| self.encoding.nodes[node.index()].value(value).without_pending();
+        self.instance.has_bound() && visible(from) != visible(to)
+    }
+
+    /// Notes a step for the tests that rule out cycles.
+    fn note_move(&mut self, query: Query, (world, action, next): (&World, &Transition, &World)) {
+        let label = Label::of(world, action, next);
+        if !label.is_fault && !label.is_irreversible {
+            let sent = next.waiting.flights.iter();
+            self.steps.moves.insert(Move {
+                node: query.node,
+                from: query.value,
+                to: self.encoding.value_of(next, query.node),
+                kind: action.kind,
+                sent: sent.map(|it| TransitionKind::Deliver(it.from, it.to, it.msg)).collect(),
+                changes_node: label.changes_node,
+                changes_monitors: !world.agrees(next, Part::Ghosts),
+            });
+        }
+        let urgent = world.made_urgent(action, next);
+        if !urgent.is_empty() {
+            self.steps.urgent.entry(action.kind).or_default().extend(urgent);
+        }
+    }
+
+    fn add_step(&mut self, query: Query, (world, action): (&World, &Transition), mut next: World) {
         let me = query.node;
+        let answers = self.take_answers(&mut next);
+        let next = &next;
+        let is_answer = matches!(query.subject, Subject::Answers(_));
+        let value = self.encoding.value_of(next, me);
         let own_level = self.encoding.variables.of_node(me);
         let key_change = self.key_change(world, action, next);
         let is_outer = key_change != KeyChange::NONE
+            || answers.is_some()
+            || is_answer
+            || self.may_cross_bound(me, [query.value, value])
             || self.common_reads(&next.system.seen) & !self.context_parts() != 0
             || query.subject == Subject::Fault
             || query.subject == Subject::Clients && self.encoding.homes.is_none();
         let mut above = AboveId::NOTHING;
         if is_outer {
-            above = self.steps.above.intern(Above::Key(key_change));
+            above = self.steps.above.intern(Above::Key { change: key_change, answers });
         }
         let mut top = own_level;
         for level in 0..own_level {
@@ -293,25 +391,8 @@ impl Symbolic<'_> {
             below =
                 self.transducers.table.intern(Transducer::Change { level, change, next: below });
         }
-        let value = self.encoding.value_of(next, me);
-        let label = Label::of(world, action, next);
-        if !label.is_fault && !label.is_irreversible {
-            let sent = next.waiting.flights.iter();
-            self.steps.moves.insert(Move {
-                node: me,
-                from: query.value,
-                to: value,
-                kind: action.kind,
-                sent: sent.map(|it| TransitionKind::Deliver(it.from, it.to, it.msg)).collect(),
-                changes_node: label.changes_node,
-            });
-        }
-        let urgent = world.made_urgent(action, next);
-        if !urgent.is_empty() {
-            self.steps.urgent.entry(action.kind).or_default().extend(urgent);
-        }
         let top = if is_outer { Top::Key } else { Top::Level(top) };
-        let label = self.steps.labels.intern(label);
+        let label = self.steps.labels.intern(Label::of(world, action, next).in_answer(is_answer));
         self.steps.all.push(Step { top, value, above, below, label });
     }
 

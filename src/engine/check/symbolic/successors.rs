@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use seedbed_support::sorting::CompactSort;
 
-use crate::check::state::ids::{AboveId, CommonId, MsgId, ValueId};
+use crate::check::state::ids::{AboveId, CommonId, KeyId, ValueId};
 use crate::protocol::NodeId;
 
 use super::Symbolic;
@@ -21,13 +21,13 @@ use super::variables::{Level, Variable};
 pub struct Job {
     pub node: NodeId,
     pub top: Top,
-    /// The message that was taken from a link above, or `MsgId::NONE`.
-    pub carried: MsgId,
+    /// The only subject of its steps, such as a message that was taken from a link above.
+    pub subject: Option<Subject>,
 }
 
 impl Job {
     pub fn new(node: NodeId, top: Top) -> Job {
-        Job { node, top, carried: MsgId::NONE }
+        Job { node, top, subject: None }
     }
 }
 
@@ -59,6 +59,20 @@ impl Symbolic<'_> {
     #[inline]
     pub(super) fn scope_of(&self, job: Job) -> CommonId {
         if job.top == Top::Key { self.current.common } else { self.current.context }
+    }
+
+    /// The key after an outer step from `key`, and the job that goes on with that step if it has
+    /// answers of a prompt server left.
+    pub(super) fn end_of_step(&mut self, key: KeyId, above: AboveId) -> (KeyId, Option<Job>) {
+        let Above::Key { change, answers } = **self.steps.above.value(above) else {
+            unreachable!("an outer step ends at its key")
+        };
+        let job = answers.map(|answers| Job {
+            node: self.steps.answers.value(answers)[0].to,
+            top: Top::Key,
+            subject: Some(Subject::Answers(answers)),
+        });
+        (self.key_after(key, change), job)
     }
 
     /// The messages that may arrive at a node in some vector of a set, from the levels below it.
@@ -96,7 +110,7 @@ impl Symbolic<'_> {
         job: Job,
         take: &mut dyn FnMut(&mut Self, Step),
     ) {
-        let Job { node, top, carried } = job;
+        let Job { node, top, subject } = job;
         let mut ask = |this: &mut Self, subject| {
             this.diagram.work += 1;
             for place in this.steps_of(Query { node, value: edge.value, subject }) {
@@ -106,8 +120,8 @@ impl Symbolic<'_> {
                 }
             }
         };
-        if carried != MsgId::NONE {
-            return ask(self, Subject::Arrival(carried));
+        if let Some(subject) = subject {
+            return ask(self, subject);
         }
         ask(self, Subject::Own);
         if top == Top::Key {
@@ -146,11 +160,12 @@ impl Symbolic<'_> {
             }
         };
         pass(self, edge.value, job);
-        if job.carried == MsgId::NONE && self.encoding.variables.at(level) == Variable::Links {
+        if job.subject.is_none() && self.encoding.variables.at(level) == Variable::Links {
             for place in self.encoding.links.arrivals_of(edge.value) {
                 let arrival = self.encoding.links.arrivals[place];
                 if arrival.receiver == job.node {
-                    pass(self, arrival.left, Job { carried: arrival.message, ..job });
+                    let subject = Some(Subject::Arrival(arrival.message));
+                    pass(self, arrival.left, Job { subject, ..job });
                 }
             }
         }
@@ -231,7 +246,7 @@ impl Symbolic<'_> {
                 let added = self.diagram.size(*known) - self.diagram.size(before);
                 self.states_in_progress = self.states_in_progress.saturating_add(added);
             }
-            if let Some(node) = self.encoding.variables.mover(level) {
+            if let Some(node) = self.encoding.variables.owner(level) {
                 let job = Job::new(node, Top::Level(level));
                 self.add_successors(Edge { value, rest }, level, job, &mut found);
             }

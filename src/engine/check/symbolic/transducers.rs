@@ -38,7 +38,7 @@ impl LinkFault {
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Tick {
     /// The partition, if it holds messages.
-    pub holder: Option<Partition>,
+    pub holding_partition: Option<Partition>,
     /// The nodes above that take no messages.
     pub deaf: NodeSet,
     /// The nodes below that have an urgent message. Time passes only if they take no messages.
@@ -242,7 +242,15 @@ impl Symbolic<'_> {
             return None;
         }
         let sent = Vec::new();
-        self.steps.moves.insert(Move { node, from: value, to, kind, sent, changes_node: false });
+        self.steps.moves.insert(Move {
+            node,
+            from: value,
+            to,
+            kind,
+            sent,
+            changes_node: false,
+            changes_monitors: false,
+        });
         Some((to, Transducer::Tick(tick)))
     }
 
@@ -254,7 +262,10 @@ impl Symbolic<'_> {
     ) -> Option<(ValueId, Transducer)> {
         let mut pending = self.encoding.links.pending(value);
         for flight in pending.flights.iter().filter(|flight| flight.wait.urgent()) {
-            if tick.holder.is_some_and(|it| self.instance.cuts(it, flight.from, flight.to)) {
+            if tick
+                .holding_partition
+                .is_some_and(|it| self.instance.cuts(it, flight.from, flight.to))
+            {
                 continue;
             }
             if self.encoding.variables.of_node(flight.to) > level {

@@ -49,8 +49,8 @@ impl Variables {
         variables
     }
 
-    fn add(&mut self, variable: Variable, mover: NodeId) -> Level {
-        self.all.push((variable, mover));
+    fn add(&mut self, variable: Variable, owner: NodeId) -> Level {
+        self.all.push((variable, owner));
         self.count() - 1
     }
 
@@ -65,7 +65,7 @@ impl Variables {
 
     /// The only node whose steps may have this level as the highest one that they touch.
     #[inline]
-    pub fn mover(&self, level: Level) -> Option<NodeId> {
+    pub fn owner(&self, level: Level) -> Option<NodeId> {
         let (_, node) = self.all[usize::from(level)];
         (level <= self.of_node(node)).then_some(node)
     }

@@ -6,13 +6,14 @@
 use crate::check::expand::cycles::may_be_zeno;
 use crate::check::liveness::fair_sccs::Property;
 use crate::check::liveness::lasso::lost_mark;
+use crate::check::space::prompt;
 use crate::world::{
     Cause, Finding, Kind, Liveness, Transition, TransitionKind, World, unanswered_calls,
 };
 
 use super::Symbolic;
 use super::conditions::Condition;
-use super::cycles::{Duty, FairRun, Sought};
+use super::cycles::{Constraint, FairRun, Sought};
 use super::halt::{Halt, Obstacle};
 use super::labels::{Selection, Wanted};
 use super::regions::Region;
@@ -53,9 +54,12 @@ impl Symbolic<'_> {
         Ok(Some(Counterexample { violation, trace: run.actions, cycle: None }))
     }
 
-    /// The states of a region that reach no step of some kind without a fault.
+    /// The states of a region that reach neither a step of some kind nor a cut-off state, without
+    /// a fault.
     fn unable_to_reach(&mut self, region: &Region, wanted: Wanted) -> Result<Region, Halt> {
         let goals = self.enabling(region, Selection::default().with(wanted))?;
+        let cut_off = self.both(region, &self.cut_off.clone())?;
+        let goals = self.either(&goals, &cut_off)?;
         let able = self.reaching(region, &goals, Selection::default())?;
         self.without(region, &able)
     }
@@ -89,6 +93,9 @@ impl Symbolic<'_> {
         let Some(first) = properties.find(|it| it.kind == Kind::Quiescent).map(|it| it.name) else {
             return Ok(None);
         };
+        if self.recurrence.has_hidden_change {
+            return Err(Obstacle::HiddenChange.into());
+        }
         let reached = self.reached.clone();
         let any_stem = &|this: &mut Self, region: &Region| this.run_to(region).map(Some);
         let ending = self.satisfying(&reached, Condition::HasNoCallAhead)?;
@@ -96,11 +103,11 @@ impl Symbolic<'_> {
         let steps = Selection { keeps_nodes: true, ..Selection::default() };
         // In a cycle that changes no node, only the monitors could change the verdict.
         let has_monitors = self.instance.properties.iter().any(|it| it.kind == Kind::Events);
-        let (region, duty) = match has_monitors {
-            true => (ending, Some(Duty::Visit(violating))),
+        let (region, constraint) = match has_monitors {
+            true => (ending, Some(Constraint::Visit(violating))),
             false => (violating, None),
         };
-        if let Some(found) = self.fair_run(region, &Sought { steps, duty }, any_stem)? {
+        if let Some(found) = self.fair_run(region, &Sought { steps, constraint }, any_stem)? {
             // The fair rounds to quiescence take all choices in turn, and this cycle need not.
             let repeated = found.cycle.map_or(&[][..], |stem| &found.run.actions[stem + 1..]);
             let has_choices = repeated.iter().any(|action| !action.choices.is_empty());
@@ -112,9 +119,9 @@ impl Symbolic<'_> {
             return Ok(None);
         }
         let region = self.satisfying(&reached, Condition::HasNoFurtherCall)?;
-        let duty = Some(Duty::Take(Wanted::ChangeOfNode));
+        let constraint = Some(Constraint::Take(Wanted::ChangeOfNode));
         let found =
-            self.fair_run(region, &Sought { steps: Selection::default(), duty }, any_stem)?;
+            self.fair_run(region, &Sought { steps: Selection::default(), constraint }, any_stem)?;
         found.map(|found| self.lasso(found, first, Cause::NeverQuiescent)).transpose()
     }
 
@@ -130,10 +137,10 @@ impl Symbolic<'_> {
             Liveness::Eventually => self.starts.clone(),
             _ => self.satisfying(&open, Condition::Triggers(property.number))?,
         };
-        let duty = if property.is_persistence {
-            Some(Duty::Visit(triggered.clone()))
+        let constraint = if property.is_persistence {
+            Some(Constraint::Visit(triggered.clone()))
         } else {
-            property.may_end().then_some(Duty::Take(Wanted::NoTick))
+            property.may_end().then_some(Constraint::Take(Wanted::NoTick))
         };
         let steps = Selection { without_mark: property.liveness.mark(), ..Selection::default() };
         let stem = &|this: &mut Self, region: &Region| {
@@ -146,7 +153,7 @@ impl Symbolic<'_> {
             this.continue_to(&mut run, &owing, region)?;
             Ok(Some(run))
         };
-        let found = self.fair_run(open.clone(), &Sought { steps, duty }, stem)?;
+        let found = self.fair_run(open.clone(), &Sought { steps, constraint }, stem)?;
         found.map(|found| self.lasso(found, property.name, Cause::NoProgress)).transpose()
     }
 
@@ -154,7 +161,8 @@ impl Symbolic<'_> {
         let FairRun { run, cycle } = found;
         let steps = run.actions.len() - 1;
         let stem = cycle.unwrap_or(steps);
-        let repeated = &run.actions[stem + 1..];
+        let (plain, plain_stem) = prompt::each_arrival(&self.instance, run.actions.clone(), cycle);
+        let repeated = plain_stem.map_or(&[][..], |stem| &plain[stem + 1..]);
         let has_draws = self.instance.declares_random_choices() && cycle.is_some();
         if has_draws || !run.worlds[stem].is_fair_to_choices(repeated) {
             return Err(Obstacle::FairChoices.into());
@@ -165,8 +173,8 @@ impl Symbolic<'_> {
 
     /// Whether a run without faults can stay in a region for ever, and not only let time pass.
     pub(super) fn has_cycle(&mut self, region: Region) -> Result<bool, Halt> {
-        let duties = [Duty::Take(Wanted::NoTick)];
-        Ok(!self.trimmed(region, Selection::default(), &duties)?.is_empty())
+        let constraints = [Constraint::Take(Wanted::NoTick)];
+        Ok(!self.trimmed(region, Selection::default(), &constraints)?.is_empty())
     }
 
     /// Why a liveness property that no run violates means nothing, if no run puts it to the test.

@@ -99,7 +99,7 @@ impl Evaluator {
     }
 
     /// Merges the histories that have the same linearizable continuations, unless it is known that
-    /// the scenario can tell them apart. The caller must watch for [`Self::has_merged_wrongly`].
+    /// the scenario can tell them apart. The caller must watch for [`Self::must_stop_merging`].
     pub(crate) fn merge_histories(&mut self) {
         let instance = &self.instance;
         let empty = Record::new(instance.history);
@@ -122,7 +122,7 @@ impl Evaluator {
     }
 
     /// Whether histories are merged, and it has turned out that they must not be.
-    pub(crate) fn has_merged_wrongly(&self) -> bool {
+    pub(crate) fn must_stop_merging(&self) -> bool {
         self.classes.as_ref().is_some_and(|classes| {
             classes.has_failed.load(Ordering::Relaxed) || self.instance.reads_history()
         })

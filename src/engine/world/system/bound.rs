@@ -56,6 +56,11 @@ impl System {
         })
     }
 
+    /// Whether a call has ended. A pass in which the bound lets none end is vacuous.
+    pub(crate) fn has_ended_call(&self) -> bool {
+        self.clients.iter().any(|client| client.made > u16::from(client.open.is_some()))
+    }
+
     /// Whether a search does not expand this state. A state in which a bound panics is not
     /// well-formed, which the evaluator reports.
     #[doc(hidden)]
