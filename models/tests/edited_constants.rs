@@ -55,7 +55,7 @@ fn with_bug(scenario: &AnyScenario, trace: &Trace) -> Case {
     let case = match TestEffect::of(scenario, trace) {
         // The run itself shows that the bug is still there.
         TestEffect::Fails(violated) if violated == *property => return Case::BugFails,
-        TestEffect::Fails(_) => Case::BugFails,
+        TestEffect::Fails(_) | TestEffect::IsUndecided => Case::BugFails,
         TestEffect::IsStale => Case::BugFailsAsStale,
         TestEffect::Warns => Case::BugWarns,
         _ => Case::BugPasses,

@@ -59,8 +59,8 @@ toy violates \"1\": 2 states (nodes=1 clients=0 calls=1)
     n0 is Toy { me: n0, log: [], calls: [] }, and its disk is 0
   the cycle never takes another value of the choice in step 1: `n0's timer 1 fires, choosing 1`; \
 to require each value, declare the choice with `.fair_choices(..)`
-  the cycle needs the same draws for ever: a run may never come back to it if step 1 is `n0's \
-timer 1 fires, choosing 1`; if the choices are random, the cycle has probability 0: declare them \
+  the cycle needs the same draws for ever: if step 1 is `n0's timer 1 fires, choosing 1` instead, \
+a run may never come back; if the choices are random, the cycle has probability 0: declare them \
 with `.random_choices(..)`
       the following steps repeat for ever:
    1  n0's timer 1 fires, choosing 0";

@@ -102,6 +102,7 @@ fn a_run_on_madsim_that_tests_no_property_is_vacuous() {
         calling().eventually("never", never),
         calling().eventually_always("never", never),
         calling().leads_to("never", |_| true, never),
+        calling().mark_leads_to("never", "a mark", "another"),
         calling().property(Property::infinitely_often("never", "a mark")),
         calling().property(Property::always_reachable("never", "a mark")),
         calling().crashes(1).eventually("never", never).assumes("never", &[Assumption::NoCrash]),
@@ -120,6 +121,28 @@ fn a_run_on_madsim_that_tests_no_property_is_vacuous() {
         assert!(report.to_string().contains("\"never\" is not checked on madsim"), "{report}");
     }
     on_madsim(calling()).assert_holds();
+    let blocking = on_madsim(calling().may_block().calls_return());
+    assert!(matches!(blocking.verdict, Verdict::Vacuous(_)), "{blocking}");
+}
+
+#[test]
+fn seeds_that_can_violate_no_property_are_vacuous() {
+    let why = "no property is tested, because the runs are finite; use `check` for \"never\"";
+    let seeds = |scenario: Scenario<Toy>| TestOptions::new().fixed_seeds([0]).simulate(scenario);
+    for kind in [Property::infinitely_often, Property::always_reachable] {
+        let scenario = calling().property(kind("never", "a mark"));
+        assert_eq!(seeds(scenario.clone()).verdict, Verdict::Vacuous(why.to_owned()));
+        let report = seeds(scenario.always("safe", |_| true));
+        report.assert_holds();
+        assert!(report.to_string().contains("\"never\" is not checked by seeds"), "{report}");
+    }
+}
+
+#[test]
+fn a_mark_that_no_client_needs_is_not_proved_reachable() {
+    let scenario = toys(quiet(1), idle, answers).crashes(1);
+    let report = scenario.property(Property::always_reachable("never", "a mark")).check();
+    assert!(matches!(&report.verdict, Verdict::Vacuous(why) if why.contains("makes a call")));
 }
 
 /// A call that is answered at once is open in no state, and has returned all the same.

@@ -92,6 +92,14 @@ fn a_call_must_keep_its_node_and_its_arguments() {
 }
 
 #[test]
+fn a_trace_gets_the_nodes_that_its_protocol_now_needs() {
+    let trace = kept(&quiet(BROKEN).nodes(2));
+    let moved = |config| quiet(config).nodes(4).workload(|_| (NodeId(3), 7));
+    assert_eq!(effect(moved(BROKEN), &trace), TestEffect::Fails(QUIET.to_owned()));
+    assert_eq!(effect(moved(FIXED), &trace), TestEffect::Warns);
+}
+
+#[test]
 fn the_horizon_is_a_bound_if_a_clock_is_read() {
     let timed = |config| quiet(config).clocks(Clocks::Perfect).delay(0..=1).horizon(2);
     let trace = kept(&timed(BROKEN));

@@ -16,6 +16,7 @@ fn the_trace_of_a_livelock_never_passes_in_silence_while_the_livelock_is_there()
     assert_eq!(effect(broken.clone()), TestEffect::Fails(SERVED.to_owned()));
     assert_eq!(effect(broken.with_bug(Backoff)), TestEffect::Fails(SERVED.to_owned()));
     // Without a view, the recorded steps still miss their goal, but that is only a suspicion.
-    assert_eq!(effect(failover().with_bug(Silent)), TestEffect::Warns);
+    assert_eq!(effect(failover().with_bug(Silent)), TestEffect::IsUndecided);
+    assert_eq!(effect(failover()), TestEffect::Passes);
     assert_eq!(effect(with_view(failover())), TestEffect::Passes);
 }

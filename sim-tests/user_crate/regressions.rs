@@ -278,7 +278,11 @@ fn a_trace_is_not_taken_by_another_scenario(user: &User) {
     let path = user.keeps_only("generated");
     user.tests("FIXED=1", "of_two_nodes").passes_with("1 passed").lacks("seedbed: ");
     edit(&path, |trace| trace["test"]["name"] = "former".into());
-    user.tests("FIXED=1", "of_two_nodes").passes_with("did not replay");
+    user.tests("FIXED=1 SEEDBED_STRICT=1", "of_two_nodes").passes_with("did not replay");
+    edit(&path, |trace| trace["test"]["name"] = "of_two_nodes".into());
+    let strict = user.tests("FIXED=1 SEEDBED_STRICT=1", "of_two_nodes");
+    strict.fails_with("did not replay").fails_with("because SEEDBED_STRICT is set");
+    edit(&path, |trace| trace["test"]["name"] = "former".into());
     let back = user.tests("CALM=1", "alone");
     back.fails_with("in the test `former`; if that is now another test, run it with SEEDBED_KEEP=");
 

@@ -27,6 +27,12 @@ pub fn missed_after_path(path: &Path, name: &str) -> Option<Lasso> {
     missed_after(&split(path).0, name)
 }
 
+/// Why a seed's run along this path is undecided for a property, if it seems to miss the goal.
+pub(super) fn suspicion_after_path(path: &Path, name: &str) -> Option<String> {
+    let (last, _) = path.last()?;
+    goals_after(&split(path).0, name).into_iter().find_map(|goal| goal.suspicion_after(last))
+}
+
 /// The violation of a property by a path whose steps after a `stem` are a cycle of views.
 pub(super) fn missed_in_views(path: &Path, stem: usize, name: &str) -> Option<Finding> {
     let (worlds, steps) = split(path);

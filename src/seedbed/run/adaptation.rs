@@ -3,7 +3,7 @@
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
 use crate::trace::adapted::Adapted;
-use crate::world::Settings;
+use crate::world::{Cause, Evaluator, Settings, World};
 
 use super::Unsupported;
 
@@ -44,7 +44,7 @@ impl AnyScenario {
     }
 
     /// A kept trace with the bounds on time that this scenario has changed since. It keeps its size
-    /// and its budgets, which its steps need.
+    /// and its budgets, which its steps need, unless the protocol now needs further nodes.
     pub(crate) fn with_current_bounds(&self, file: &Trace) -> Trace {
         let mut current = file.clone();
         let Some(owner) = file.test.as_ref().filter(|_| !file.lacks_clocks()) else {
@@ -67,7 +67,22 @@ impl AnyScenario {
                 current.hosted = current.hosted.as_ref().map(updated);
             }
         }
+        let nodes = self.small_settings().nodes;
+        if nodes > owner.small.nodes.max(current.settings.nodes) && self.lacks_node(&current) {
+            current.settings.nodes = nodes;
+            current.hosted.iter_mut().for_each(|own| own.nodes = nodes);
+        }
         current
+    }
+
+    /// Whether the replay of a trace names a node that its world does not have.
+    fn lacks_node(&self, file: &Trace) -> bool {
+        let Ok(instance) = self.world_of(file, &file.settings) else { return false };
+        // If already the start is not well-formed, no step of the trace is left to replay.
+        let start = World::initial_states(&instance).next();
+        let at_start = start.and_then(|(world, _)| Evaluator::new(&instance).so_far(&world));
+        let violation = at_start.or_else(|| self.reproduce(file).ok()??.violation);
+        violation.is_some_and(|found| found.cause == Cause::NoSuchNode)
     }
 
     /// Reads a regression trace. A changed time constant may hide its violation even if every saved

@@ -30,7 +30,7 @@ use super::suspicion::SuspectedLivelock;
 use super::vacuity::{
     all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
     goal_at_the_start, idle_partitions, missing_faults, missing_stopwatches, one_schedule,
-    only_conditional, uncovered,
+    only_conditional, reachable_without_calls, uncovered,
 };
 use super::{Unsupported, library};
 
@@ -188,7 +188,7 @@ impl AnyScenario {
         options: &CheckOptions,
         found: SearchResult,
     ) -> Report {
-        let found = with_whole_cycle(instance, found);
+        let mut found = with_whole_cycle(instance, found);
         let is_own = instance.settings() == self.instantiate(&self.small_settings()).settings();
         let missing: Vec<_> =
             instance.covers.iter().copied().filter(|mark| !found.marks.contains(mark)).collect();
@@ -198,6 +198,11 @@ impl AnyScenario {
             (CheckOutcome::Holds, Some(reason)) => CheckOutcome::Vacuous { reason },
             (verdict, _) => verdict,
         };
+        // An incomplete search proves nothing if its pass would be vacuous.
+        let is_partial = found.symbolic.is_some() && found.exhausted && verdict.stop().is_some();
+        if is_partial && why_vacuous(instance, &found, &missing).is_some() {
+            found.symbolic.iter_mut().for_each(|summary| summary.proved.clear());
+        }
         let bound = BoundSummary::of(instance, &found);
         let notes = notes(self, instance, &found, &verdict);
         let skips_final_calls = verdict == CheckOutcome::Holds
@@ -307,6 +312,7 @@ fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str])
         .or_else(|| all_disabled(instance))
         .or_else(|| only_conditional(instance))
         .or_else(|| goal_at_the_start(instance))
+        .or_else(|| reachable_without_calls(instance))
         .filter(|_| instance.expect == Expect::Holds)
         .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten())
 }

@@ -56,6 +56,7 @@ pub(crate) use shrink::ShrunkTrace;
 pub(crate) use simulate_report::agreement_of_seeds;
 pub use simulate_report::{Log, SeedFailure, SimulationReport};
 pub use suspicion::SuspectedLivelock;
+pub(crate) use vacuity::untested_properties;
 
 use std::sync::Arc;
 

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use seedbed_pages::viewer;
+use seedbed_traces::regression::suspicion;
 use seedbed_traces::{ReplayedRun, point_of_no_return};
 
 use crate::scenario::AnyScenario;
@@ -266,6 +267,11 @@ impl AnyScenario {
             return Err(Unsupported::Outdated);
         }
         Ok(violation.map(|found| run.file(file).with(|it| it.violation = Some(found))))
+    }
+
+    /// Why the replay of a trace is no pass although it violates nothing, if it is none.
+    pub(crate) fn suspicion_after(&self, file: &Trace) -> Option<String> {
+        suspicion(&self.read(file).ok()?, file)
     }
 
     /// Whether this scenario has the property that a trace violates, in the trace's world.

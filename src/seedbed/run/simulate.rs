@@ -20,7 +20,7 @@ use super::runner::Runner;
 use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
 use super::vacuity::{
     after_the_last_event, clocks_in_vain_in_runs, disabled, idle_partitions, little_happened,
-    look_at_clocks, missing_faults, nothing_tested_on_madsim, one_schedule_for_persistence,
+    look_at_clocks, missing_faults, nothing_tested, one_schedule_for_persistence,
     one_schedule_of_seeds, vacuous,
 };
 use super::{Unsupported, fine_grained};
@@ -242,11 +242,7 @@ fn reported(
 ) -> SimulationReport {
     let (vacuous, not_shown, notes) = match found.failures[..] {
         [] => {
-            let untested = match runner {
-                Runner::Fast => None,
-                Runner::Madsim => nothing_tested_on_madsim(instance),
-            };
-            let vacuous = untested.or_else(|| vacuous(instance, &found));
+            let vacuous = nothing_tested(instance, runner).or_else(|| vacuous(instance, &found));
             let mut notes = little_happened(instance, &found);
             notes.extend(found.skipped.iter().map(Skipped::to_string));
             notes.extend(disabled(instance));

@@ -11,11 +11,12 @@ use crate::protocol::files::POWER_LOSS;
 use crate::simulate::{self, Simulation};
 use crate::world::{
     Budget, Budgets, CALLS_RETURN, ClockUse, Exclusion, FINAL_CALLS, Instance, Kind, Liveness,
-    Partition, PartitionKind, Settings, Skip, World, refine,
+    Partition, PartitionKind, Property, Settings, Skip, World, refine,
 };
 
 use super::caveats::has_calls;
 use super::checked_properties::quoted;
+use super::runner::Runner;
 
 /// With fewer events on average, a run has only its start and one step.
 const EVENTS_EXPECTED: u64 = 3;
@@ -70,6 +71,14 @@ pub(super) fn goal_at_the_start(instance: &Arc<Instance>) -> Option<String> {
     ))
 }
 
+/// The reason for a vacuous pass in which no state has to reach a mark, since no client has a call.
+pub(super) fn reachable_without_calls(instance: &Instance) -> Option<String> {
+    let mut properties = instance.liveness();
+    let (_, name, _) = properties.find(|it| matches!(it.2, Liveness::AlwaysReachable(_)))?;
+    (!has_calls(instance))
+        .then(|| format!("\"{name}\" applies until the clients are done, and none makes a call"))
+}
+
 /// A note for each property that the settings disable.
 pub(super) fn disabled(instance: &Instance) -> impl Iterator<Item = String> {
     instance.properties.iter().filter_map(|property| {
@@ -94,30 +103,61 @@ pub(super) fn only_conditional(instance: &Instance) -> Option<String> {
     })
 }
 
-/// The reason for a vacuous pass on madsim, which tests no liveness except that calls return.
-pub(super) fn nothing_tested_on_madsim(instance: &Instance) -> Option<String> {
+/// Whether seeds on a runner can violate a property. madsim tests no liveness except that calls
+/// return unless they may block, and no finite run violates a property that asks for a mark.
+fn is_tested_by(runner: Runner, instance: &Instance, property: &Property) -> bool {
+    // The monitor of `mark_leads_to` only serves the liveness property with its name.
+    let served = || instance.liveness().find(|(_, name, _)| *name == property.name);
+    let liveness = match property.kind {
+        Kind::Liveness(liveness) => liveness,
+        Kind::Events if let Some((.., liveness)) = served() => liveness,
+        _ => return true,
+    };
+    match runner {
+        _ if property.name == CALLS_RETURN && !has_calls(instance) => false,
+        Runner::Fast => liveness.mark().is_none(),
+        Runner::Madsim => property.name == CALLS_RETURN && !instance.may_block,
+    }
+}
+
+/// The names of the properties that seeds on a runner do test, and of those that they don't.
+fn tested_and_untested(instance: &Instance, runner: Runner) -> [Vec<&'static str>; 2] {
     let conditional = instance.conditional().map(|(conditional, _)| &**conditional);
+    let mut tested = Vec::new();
     let mut untested = Vec::new();
     for instance in [instance].into_iter().chain(conditional) {
         for (_, property) in instance.enabled_properties() {
-            let is_tested = match property.kind {
-                Kind::Liveness(_) => property.name == CALLS_RETURN && has_calls(instance),
-                _ => true,
-            };
-            if is_tested {
-                return None;
-            }
-            if !untested.contains(&property.name) {
-                untested.push(property.name);
+            let is_tested = is_tested_by(runner, instance, property);
+            let names = if is_tested { &mut tested } else { &mut untested };
+            if !names.contains(&property.name) {
+                names.push(property.name);
             }
         }
     }
-    (!untested.is_empty()).then(|| {
-        format!(
-            "no property is tested, because madsim tests no liveness; use `check` for {}",
-            quoted(&untested)
-        )
+    [tested, untested]
+}
+
+/// The reason for a vacuous pass of seeds that can violate none of the scenario's properties.
+pub(super) fn nothing_tested(instance: &Instance, runner: Runner) -> Option<String> {
+    let [tested, untested] = tested_and_untested(instance, runner);
+    let cause = match runner {
+        Runner::Fast => "the runs are finite",
+        Runner::Madsim => "madsim tests no liveness",
+    };
+    (tested.is_empty() && !untested.is_empty()).then(|| {
+        format!("no property is tested, because {cause}; use `check` for {}", quoted(&untested))
     })
+}
+
+/// A note for each property that seeds on a runner don't test.
+pub(crate) fn untested_properties(instance: &Instance, runner: Runner) -> Vec<String> {
+    let [_, untested] = tested_and_untested(instance, runner);
+    let place = match runner {
+        Runner::Fast => "by seeds",
+        Runner::Madsim => "on madsim",
+    };
+    let declared = untested.into_iter().filter(|name| *name != CALLS_RETURN || has_calls(instance));
+    declared.map(|name| format!("\"{name}\" is not checked {place}")).collect()
 }
 
 /// Names the kinds of partition of a world that cut none of its links, if it has such kinds.

@@ -16,6 +16,7 @@ use seedbed_libtest::listed_tests;
 use seedbed_libtest::manifest::{self, Manifest};
 use seedbed_libtest::ownership::{Ownership, TestName};
 use seedbed_libtest::package;
+use seedbed_libtest::variables::is_strict;
 use seedbed_support::corpus;
 use seedbed_support::corpus::is_of_program;
 use seedbed_support::text::without_bom;
@@ -26,6 +27,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::{BadTrace, Trace};
 
 use super::assignment::is_same_file;
+use super::kept::STRICT;
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::{other_programs, requested, test_state};
@@ -163,6 +165,10 @@ impl<'a> TestScenarios<'a> {
         if self.is_list && is_missing_from_list {
             return Claim::Fails(self.without_scenario(path, &file));
         }
+        // No other test replays a trace that names this one.
+        if is_strict() && matches!(relation, Relation::Own(_)) {
+            return Claim::Fails(format!("{}\n  {STRICT}", self.not_replayed(path, &file)));
+        }
         self.warn_unless_replayed(path, &file);
         Claim::Unclaimed
     }
@@ -279,6 +285,11 @@ impl<'a> TestScenarios<'a> {
         if is_of_root || other_programs::have_replayed(&self.package, path) {
             return;
         }
+        test_state::warn_unless_replayed(path, self.not_replayed(path, file));
+    }
+
+    /// Says that this test has not replayed a trace, with the commands that assign it.
+    fn not_replayed(&self, path: &Path, file: &Trace) -> String {
         let (test, scenario) = (self.test_in_words(), &file.scenario);
         let mut warning =
             format!("{test} did not replay {}, a trace of `{scenario}`", path.display());
@@ -293,7 +304,7 @@ impl<'a> TestScenarios<'a> {
                 quoted_path(path)
             );
         }
-        test_state::warn_unless_replayed(path, warning);
+        warning
     }
 }
 
@@ -326,7 +337,8 @@ fn is_found_by(scenario: &AnyScenario, file: &Trace) -> bool {
 fn may_have_found(scenario: &AnyScenario, file: &Trace) -> bool {
     let recorded = file.violation.as_ref().map(|it| it.property.as_str());
     let known = [recorded, scenario.expected(&file.settings).violated()];
-    let found = scenario.reproduce(file).ok().flatten().and_then(|run| run.violation);
+    let current = scenario.with_current_bounds(file);
+    let found = scenario.reproduce(&current).ok().flatten().and_then(|run| run.violation);
     scenario.has_violated_property(file)
         && found.is_none_or(|found| known.contains(&Some(found.property.as_str())))
 }

@@ -11,7 +11,7 @@ use crate::run::{self, Novelty, Runner, SimulationReport, Unsupported};
 use crate::scenario::AnyScenario;
 use crate::simulate::{Campaign, Effort, Scheduler, Statistics, WorldSize};
 use crate::trace::Trace;
-use crate::world::{CALLS_RETURN, Settings};
+use crate::world::Settings;
 
 use super::report::{Report, Source, Verdict};
 use super::requested;
@@ -126,9 +126,9 @@ fn simulated(
     }
     report.verdict = check::Verdict::from(found.verdict(report.expect)).into();
     report.notes = found.notes;
-    if found.runner == Runner::Madsim && report.verdict == Verdict::Holds {
-        let untested = found.liveness.iter().filter(|name| **name != CALLS_RETURN);
-        report.notes.extend(untested.map(|name| format!("\"{name}\" is not checked on madsim")));
+    if report.verdict == Verdict::Holds {
+        let instance = scenario.instantiate(&found.settings);
+        report.notes.extend(run::untested_properties(&instance, found.runner));
     }
     report.properties = found.properties;
     let (Verdict::Violated(_), Some(failure)) = (&report.verdict, found.violations.first()) else {
@@ -153,7 +153,10 @@ pub(super) fn replay(scenario: &AnyScenario, path: &Path, file: Trace) -> Report
     let replayed = scenario.replay_trace(&file);
     let replayed = replayed.unwrap_or_else(|wrong| panic!("{}: {wrong}", path.display()));
     let mut report = Report::new(scenario, &file.settings);
-    report.verdict = replayed.violation.map_or(Verdict::Holds, Verdict::Violated);
+    report.verdict = match replayed.violation {
+        Some(violation) => Verdict::Violated(violation),
+        None => scenario.suspicion_after(&file).map_or(Verdict::Holds, Verdict::Incomplete),
+    };
     report.extent = format!("replay of {}", path.display());
     report.source = Source::Replay(path.to_owned());
     report.with_trace(file.with(|it| it.scenario = scenario.name.clone()))

@@ -17,6 +17,9 @@ use super::{other_programs, test_state};
 /// The note on a failure whose run is not the saved one.
 const ADAPTED: &str = "this run differs from the saved one in some steps";
 
+/// The note on a failure that would otherwise be a warning.
+pub(super) const STRICT: &str = "this fails the test because SEEDBED_STRICT is set";
+
 /// What a kept trace says about its scenario.
 pub(super) enum Evidence {
     /// The trace has the expected verdict. For a broken variant, this is its violation.
@@ -94,15 +97,15 @@ pub(super) fn replay(
 /// The failure that `SEEDBED_STRICT` makes of a warning.
 fn strict_failure(tested: &TestScenarios<'_>, path: &Path, warning: &str) -> Evidence {
     test_state::note_replayed(path, tested.position);
-    Evidence::Doubtful(format!("{warning}\n  this fails the test because SEEDBED_STRICT is set"))
+    Evidence::Doubtful(format!("{warning}\n  {STRICT}"))
 }
 
 /// The warning for a trace that passes, but that would perhaps pass with its bug, too.
 fn of_gap(tested: &TestScenarios<'_>, path: &Path, gap: &Gap) -> String {
     let remedy = match gap {
         Gap::Property(_) => format!(
-            "if that was renamed, write the new name into the file; if the trace is another \
-             test's, run that test with SEEDBED_KEEP={}",
+            "if that was renamed, write the new name into the file, as the `property` of its \
+             `violation`; if the trace is another test's, run that test with SEEDBED_KEEP={}",
             quoted_path(path)
         ),
         Gap::Evidence(_) => {

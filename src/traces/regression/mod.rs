@@ -17,7 +17,7 @@ use std::fmt;
 use super::adapted::{Adapted, Change, has_violated_property};
 use super::file::Snapshot;
 use super::substitute::with_few_choices;
-use super::{BadTrace, Trace, followed};
+use super::{BadTrace, Trace, followed, goals};
 
 use exhaustive::Searched;
 use subject::Subject;
@@ -34,6 +34,8 @@ pub enum Judgement {
     RecordedRun,
     /// The replay is the run that the user has accepted.
     AcceptedRun,
+    /// The replay seems to miss its goal for ever, as this text says. Its seed has no verdict.
+    Undecided(String),
     /// The scenario no longer has this property, which the trace violates.
     LacksProperty(String),
     /// The trace might pass with its bug, too.
@@ -93,6 +95,9 @@ pub fn judge(
         return Ok(Judgement::LacksProperty(recorded.property.clone()));
     }
     let Searched::Incomplete(gap) = searched else { return Ok(Judgement::Exhaustive) };
+    if let Some(reason) = suspicion(replay, file) {
+        return Ok(Judgement::Undecided(reason));
+    }
     let is_judged = match subject.property() {
         Some(property) => judged::is_judged(&replay.instance, &replay.actions, property)?,
         None => true,
@@ -110,6 +115,15 @@ pub fn judge(
         None => weakness,
     };
     Ok(Judgement::Doubtful(Box::new(Doubt { replay: weakness, gap, snapshot })))
+}
+
+/// Why a `replay` without a violation is no pass, if the fair rounds after it seem to miss the goal
+/// of the trace's property for ever.
+pub fn suspicion(replay: &Adapted, file: &Trace) -> Option<String> {
+    let property = replay.instance.current_property(&file.violation.as_ref()?.property);
+    replay.instance.liveness().find(|(_, name, _)| *name == property)?;
+    let (_, path) = followed(&replay.instance, &replay.actions).ok()?;
+    goals::suspicion_after_path(&path, property)
 }
 
 /// Whether a replay can take the steps of its cycle again, if it has one. The recorded run has no

@@ -71,8 +71,8 @@ pub fn remark_on_draws(
     let before =
         cycle[..index].iter().try_fold(first.clone(), |it, step| it.next_state(step).ok())?;
     Some(format!(
-        "the cycle needs the same draws for ever: a run may never come back to it if step {} is \
-         `{}`; if the choices are random, the cycle has probability 0: declare them with \
+        "the cycle needs the same draws for ever: if step {} is `{}` instead, a run may never \
+         come back; if the choices are random, the cycle has probability 0: declare them with \
          `.random_choices(..)`",
         earlier + index + 1,
         Wording::of(first).step(&before, &other).sentence

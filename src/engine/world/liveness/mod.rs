@@ -186,6 +186,21 @@ impl Goal {
         }
     }
 
+    /// Why a seed seems to miss this goal for ever after a run with this last world, if it does.
+    #[doc(hidden)]
+    pub fn suspicion_after(self, last: &World) -> Option<String> {
+        if !self.can_follow(&last.system.instance) || !(self.is_open || self.is_persistence) {
+            return None;
+        }
+        match self.outlook(last) {
+            Outlook::Missed(Lasso { recurrence: Recurrence::Shape(growth), .. }) => {
+                Some(growth.suspicion(self.name))
+            }
+            Outlook::Suspect(why) => Some(format!("\"{}\" is undecided: {why}", self.name)),
+            _ => None,
+        }
+    }
+
     /// Whether a run is continued for this goal.
     pub(crate) fn can_follow(self, instance: &Instance) -> bool {
         self.is_condition()

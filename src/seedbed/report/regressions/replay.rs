@@ -56,6 +56,8 @@ pub(crate) enum Stale {
     OtherViolation { recorded: Option<String>, found: Option<String> },
     #[error("{0} can't take a single step of it")]
     NoStep(String),
+    #[error("its replay has no verdict: {0}")]
+    Undecided(String),
 }
 
 /// A violated property, or the absence of one, for a message.
@@ -107,6 +109,7 @@ pub(crate) fn replay_past_bug(scenario: &AnyScenario, file: &Trace) -> Result<Re
         Judgement::Exhaustive | Judgement::RecordedRun | Judgement::AcceptedRun => {
             (Outcome::Fixed, None)
         }
+        Judgement::Undecided(reason) => return Err(Stale::Undecided(reason)),
         Judgement::LacksProperty(name) => (Outcome::Fixed, Some(Gap::Property(name))),
         Judgement::Doubtful(doubt) => (Outcome::Fixed, Some(Gap::Evidence(doubt))),
     };
@@ -122,6 +125,8 @@ pub enum TestEffect {
     Fails(String),
     /// The test fails, because nothing is left of the trace.
     IsStale,
+    /// The test fails, because the replay seems to miss its goal for ever.
+    IsUndecided,
     /// The test passes with a warning.
     Warns,
     /// The test passes without a warning.
@@ -137,6 +142,7 @@ impl TestEffect {
     /// Like [`of`](Self::of), but also returns the run that fails the test.
     pub fn with_run(scenario: &AnyScenario, file: &Trace) -> (TestEffect, Option<Trace>) {
         match replay(scenario, None, file) {
+            Err(Stale::Undecided(_)) => (TestEffect::IsUndecided, None),
             Err(_) => (TestEffect::IsStale, None),
             Ok(Replay { outcome: Outcome::Regression(run), .. }) => {
                 let violation = run.violation.as_ref().expect("a regression has a violation");
