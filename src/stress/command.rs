@@ -44,6 +44,7 @@ fn of_shard(options: &Options) -> Result<Options, String> {
 
 /// Runs the command, and returns the exit status. `words` is the whole command line.
 pub fn run(Stress { command, options }: &Stress, words: &[String]) -> Result<u8, String> {
+    options.clear_junit();
     options.check()?;
     let invocation = Invocation::of(command)?;
     let program = which::which(&invocation.program)

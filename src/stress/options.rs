@@ -122,6 +122,13 @@ impl Options {
         Ok(())
     }
 
+    /// Empties the JUnit file, so that CI finds no results of an earlier run after an error.
+    pub fn clear_junit(&self) {
+        if let Some(path) = self.junit.as_ref().filter(|path| path.is_file()) {
+            let _ = std::fs::write(path, "");
+        }
+    }
+
     /// Refuses, before any work, what could not be done.
     pub fn check(&self) -> Result<(), String> {
         if self.seeds().end == ENDLESS && self.budget.is_none() {
@@ -133,10 +140,6 @@ impl Options {
         } else if let Some(path) = self.junit.as_ref().filter(|path| !lacks_folder(path)) {
             seedbed_support::files::check(path)
                 .map_err(|why| seedbed_support::output::unwritable(path, &why))?;
-            // After an error, CI must not find the results of an earlier run.
-            if path.symlink_metadata().is_ok_and(|file| file.is_file()) {
-                let _ = std::fs::remove_file(path);
-            }
         }
         seedbed_supervisor::availability()
             .map_err(|why| format!("no test can be simulated here: {why}"))

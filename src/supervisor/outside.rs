@@ -109,9 +109,10 @@ impl OutsideFiles {
         self.0.borrow_mut().own.insert(file);
     }
 
-    /// Whether the run has created or emptied `file`.
-    pub(crate) fn is_fresh(&self, file: Identity) -> bool {
-        self.0.borrow().own.contains(&file)
+    /// Whether the run has created `file`, and not only emptied it.
+    pub(crate) fn has_created(&self, file: Identity) -> bool {
+        let Record { own, written, .. } = &*self.0.borrow();
+        own.contains(&file) && !written.values().any(|before| *before == Some(file))
     }
 
     /// Notes that `file` is read, or is in the way of a new one.

@@ -87,6 +87,9 @@ pub fn run(mut options: Options, line: &CommandLine) -> Result<u8, String> {
     if has("--doc") {
         return Err("documentation tests are not simulated: run `cargo test --doc`".to_owned());
     }
+    if !has("--no-run") && !line.rest.iter().any(|word| word == "--list") {
+        options.clear_junit();
+    }
     options.check()?;
     let given = suite::given_trace(&options)?;
     let artifacts = build::build(line)?;

@@ -96,6 +96,9 @@ pub fn a_report_that_is_lost_is_an_error() {
 
 pub fn junit_tells_a_failure_from_a_test_without_a_verdict() {
     let project = Project::new();
+    project.write("a.xml", "the results of an earlier run");
+    project.run("cargo seedbed test --junit a.xml --seeds 0..").expect(2, &[]);
+    assert_eq!(project.read("a.xml"), "");
     let tests = "--include-ignored plain_sum plain_broken exits_always";
     project.run(&format!("cargo seedbed test --junit a.xml -- {tests}")).expect(1, &[]);
     let text = project.read("a.xml");

@@ -268,7 +268,7 @@ impl Namespace {
             directory,
             overlays,
             copied,
-            workspace: further.to_vec(),
+            workspace: further.iter().filter(|it| it.parent().is_some()).cloned().collect(),
             follows_links: !further.is_empty(),
             copies: OnceCell::new(),
             listings: RefCell::default(),

@@ -162,9 +162,15 @@ fn a_file_that_is_moved_into_a_private_folder_is_put_back() {
     assert_eq!(text("a").unwrap(), "the old text of ../outside/a");
     assert_eq!(text("dir/a").unwrap(), "the old text of ../outside/dir/a");
     assert_eq!(text("c").unwrap(), "new\n");
-    assert_eq!(text("c.seedbed-backup").unwrap(), "the old text of ../outside/c");
-    assert!(run.named.contains(&outside.join("c.seedbed-backup")));
+    assert_eq!(text("c.seedbed-backup-1").unwrap(), "the old text of ../outside/c");
+    assert!(run.named.contains(&outside.join("c.seedbed-backup-1")));
     assert_eq!(text("own"), None);
+
+    let workspace = Workspace::new();
+    workspace.pass(shell("cd ../outside; mkdir own; mv a own; echo new >c; mv own c /tmp"));
+    let text = |name| fs::read_to_string(workspace.path.with_file_name("outside").join(name));
+    assert_eq!(text("own/a").unwrap(), "the old text of ../outside/a");
+    assert_eq!(text("c").unwrap(), "new\n");
 }
 
 #[test]

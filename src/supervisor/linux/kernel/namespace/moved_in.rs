@@ -1,36 +1,56 @@
 //! Puts back the host's files that a program has renamed into a private folder. They would be lost
 //! with that folder, as when a run is stopped before it can restore its backup.
 
-use std::ffi::OsString;
 use std::fs::{self, File};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::libc::{O_NOFOLLOW, O_PATH};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::io::Errno;
 
+use super::copies::host_paths;
 use crate::disk::path_of;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::tracer_error::TracerResult;
 use crate::namespace::MovedIn;
+use crate::outside::OutsideFiles;
 
-/// The first path that is free: `origin` itself, or a backup's name beside it.
-fn free_path(origin: &Path) -> PathBuf {
-    let mut path = OsString::from(origin);
-    while Path::new(&path).symlink_metadata().is_ok() {
-        path.push(".seedbed-backup");
+/// Renames `real` to `origin`, or to a backup's name if that is taken. Returns the new path.
+fn put_back(real: &Path, origin: &Path) -> Option<PathBuf> {
+    let backups =
+        (1..).map(|number| origin.with_added_extension(format!("seedbed-backup-{number}")));
+    for path in std::iter::once(origin.to_owned()).chain(backups) {
+        // Another run may take the name at any time.
+        match renameat_with(CWD, real, CWD, &path, RenameFlags::NOREPLACE) {
+            Ok(()) => return Some(path),
+            Err(Errno::EXIST) => {}
+            // Not every file system has that flag.
+            Err(_) if path.symlink_metadata().is_ok() => {}
+            Err(_) => return fs::rename(real, &path).ok().map(|()| path),
+        }
     }
-    path.into()
+    None
+}
+
+/// Whether a run has created the file or the directory `real`, and all that is in it.
+fn is_created(outside: &OutsideFiles, real: &Path) -> bool {
+    let Ok(metadata) = real.symlink_metadata() else { return true };
+    let has_only_created =
+        || host_paths(real).is_ok_and(|paths| paths.iter().all(|path| is_created(outside, path)));
+    outside.has_created(Identity::of(&metadata)) && (!metadata.is_dir() || has_only_created())
 }
 
 impl Kernel {
     /// Notes that the host's file `origin` is about to be renamed into a private folder.
     pub(super) fn note_moving_in(&self, origin: &Path) -> Result<()> {
-        let (Some(private), Some(file)) = (self.copying_files(), Identity::at(origin)) else {
+        let Some(private) = self.copying_files().filter(|_| origin.symlink_metadata().is_ok())
+        else {
             return Ok(());
         };
-        if self.devices.outside.as_ref().is_some_and(|outside| outside.is_fresh(file)) {
+        if self.devices.outside.as_ref().is_some_and(|outside| is_created(outside, origin)) {
             return Ok(());
         }
         let file = File::options().read(true).custom_flags(O_PATH | O_NOFOLLOW).open(origin);
@@ -52,8 +72,7 @@ impl Kernel {
             // The program may have removed the file's folder, or moved copies into a moved one.
             let _ = origin.parent().map(fs::create_dir_all);
             let _ = private.fill_all();
-            let path = free_path(&origin);
-            if fs::rename(real, &path).is_ok() {
+            if let Some(path) = put_back(&real, &origin) {
                 self.devices.outside.iter().for_each(|outside| outside.note_change(&path, None));
             }
         }

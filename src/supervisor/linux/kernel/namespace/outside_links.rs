@@ -16,13 +16,17 @@ use crate::linux::tracer_error::TracerError;
 use crate::namespace::PrivateFiles;
 
 /// Ends the run, because the paths `outside` and `inside` lead to the same file.
-fn refusal(outside: &Path, inside: &Path, errno: Errno) -> Errno {
+fn refusal(outside: &Path, inside: &Path) -> Errno {
     let remedy = format!(
         "{} is the same file as {}, which must stay as it is. Replace one of them by a copy",
         outside.display(),
         inside.display()
     );
-    TracerError::record_with("changing a file outside the workspace", errno, remedy)
+    TracerError::record_with(
+        "changing or linking a file outside the workspace",
+        Errno::EROFS,
+        remedy,
+    )
 }
 
 impl PrivateFiles {
@@ -32,7 +36,7 @@ impl PrivateFiles {
             let workspace = Identity::at(folder);
             let is_mount = |it: &&Path| workspace.is_some() && Identity::at(it) == workspace;
             if let Some(mount) = real.ancestors().find(is_mount).filter(|it| it != folder) {
-                return Err(refusal(mount, folder, Errno::EROFS));
+                return Err(refusal(mount, folder));
             }
         }
         Ok(())
@@ -55,7 +59,7 @@ impl PrivateFiles {
             let mut copies = self.copies();
             let of_workspace = || self.linked_files(self.workspace.clone());
             if let Some(inside) = copies.linked_files.get_or_insert_with(of_workspace).get(&file) {
-                return Err(refusal(&outside, inside, Errno::EMLINK));
+                return Err(refusal(&outside, inside));
             }
         }
         Ok(())
