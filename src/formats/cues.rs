@@ -74,8 +74,15 @@ const NO_ABSENCE: [&str; 4] = ["mission", "hostnotfound", "nosuchhost", "leadern
 /// What clients print for a read without a value. 204 is HTTP's code for that, and 20 Maelstrom's.
 const NOTHING: [&str; 9] = ["nil", "null", "none", "nx", "empty", "end", "nocontent", "204", "20"];
 
-/// Whether the error of a read may only stand for the absence of a value.
+/// Whether the error of a read may only stand for the absence of a value. It may be a list that
+/// begins with its code, or a map that has one.
 pub(super) fn may_mean_nothing(error: &Form) -> bool {
+    if let Some(parts) = error.items() {
+        return parts.first().is_some_and(may_mean_nothing);
+    }
+    if let Some(entries) = error.entries() {
+        return entries.iter().any(|(name, code)| name.name() == "code" && may_mean_nothing(code));
+    }
     *error != Form::Nil && NOTHING.contains(&letters(&error.name()).as_str())
 }
 

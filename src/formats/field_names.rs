@@ -86,17 +86,19 @@ pub(super) fn may_matter(name: &str) -> bool {
 
 /// Whether a field of an event with this name can have a meaning, if only for a failed read.
 pub(super) fn may_matter_in_event(name: &str) -> bool {
-    let explanations = ["reason", "cause", "message", "msg", "text", "detail", "details", "why"];
+    let explanations =
+        ["reason", "cause", "message", "msg", "text", "detail", "details", "description"];
     may_matter(name) || says_key_exists(name).is_some() || explanations.contains(&&*letters(name))
 }
 
 /// What `true` in a field with this name says about whether the key exists, if anything.
 pub(super) fn says_key_exists(name: &str) -> Option<bool> {
-    match &*letters(name) {
-        "found" | "exists" | "hit" | "present" => Some(true),
-        "notfound" | "missing" | "miss" | "absent" => Some(false),
-        _ => None,
+    let name = letters(name);
+    let ends_with = |words: [&str; 4]| words.iter().any(|word| name.ends_with(word));
+    if ends_with(["notfound", "missing", "miss", "absent"]) {
+        return Some(false);
     }
+    ends_with(["found", "exists", "hit", "present"]).then_some(true)
 }
 
 /// What a field seems to say, if anything.

@@ -40,10 +40,14 @@ pub(super) fn ends_lookup(event: &Event) -> bool {
 /// What the `fields` of an event that [ends a lookup](ends_lookup) say about its key, if anything.
 pub(super) fn lookup<'a>(event: &'a Event, fields: &[Field<'a>]) -> Option<Lookup<'a>> {
     lookup_by_status(event, fields).or_else(|| {
-        let is_failed_read = event.kind != Kind::Ok && is_read(event);
+        if event.kind == Kind::Ok || !is_read(event) {
+            return None;
+        }
         let mut all = fields.iter().copied().chain([("value", &event.value)]);
-        let (name, value) = all.find(|field| is_failed_read && suggests_absence(*field))?;
-        Some(Lookup::Unclear(name, value))
+        // After a timeout, a recorder may still write its defaults, such as `"found":false`.
+        let has_no_result = all.clone().any(|(_, value)| Cue::of(value) == Cue::NoResult);
+        let (name, value) = all.find(|field| suggests_absence(*field))?;
+        (!has_no_result).then_some(Lookup::Unclear(name, value))
     })
 }
 
@@ -53,10 +57,8 @@ fn suggests_absence((name, value): Field<'_>) -> bool {
         Some(exists) => field_names::truth(value) == Some(!exists),
         // The value of a read of one of several keys is a pair, whose key may be anything.
         None if name == "value" && value.items().is_some() => false,
-        None if field_names::purpose(name) == Some(Purpose::Error) => {
-            Cue::of(value) == Cue::Absence || cues::may_mean_nothing(value)
-        }
-        None => Cue::of(value) == Cue::Absence,
+        None if field_names::purpose(name) == Some(Purpose::Failure) => false,
+        None => Cue::of(value) == Cue::Absence || cues::may_mean_nothing(value),
     }
 }
 

@@ -189,7 +189,9 @@ fn an_event_that_says_that_the_key_is_missing_has_found_nothing() {
         ("fail", "status", &UNCLEAR, 3),
         ("fail", "error", &["nil", "(nil)", "None", "NX", "END", "204", "20"], 3),
         ("fail", "error", &UNCLEAR[2..], 0),
-        ("fail", "reason", &["NOT_FOUND", "404"], 3),
+        ("fail", "reason", &["NOT_FOUND", "404", "nil"], 3),
+        ("fail", "key_found", &["false"], 3),
+        ("fail", "timeout", &["410"], 0),
         ("fail", "reason", &FAILED, 0),
         ("fail", "result", &["MISS"], 3),
         ("fail", "found", &["false"], 3),
@@ -202,6 +204,23 @@ fn an_event_that_says_that_the_key_is_missing_has_found_nothing() {
                 assert_status(&history, "register", expected);
             }
         }
+    }
+}
+
+#[test]
+fn a_failed_read_may_have_a_structured_error_or_default_fields() {
+    let calls = json("0 write 1; 0 read");
+    let before = &calls[..=calls.trim_end().rfind('\n').unwrap()];
+    for (fields, expected) in [
+        (r#""error":[20,"x"]"#, 3),
+        (r#""error":{"code":20}"#, 3),
+        (r#""value":404"#, 3),
+        (r#""error":"timeout","found":false"#, 0),
+        (r#""error":"timeout","message":"no answer after 410 ms""#, 0),
+    ] {
+        let text = format!(r#"{before}{{"process":0,"type":"fail","f":"read",{fields}}}"#);
+        let history = format!("{text}\n{}", json("1 read -> 1"));
+        assert_status(&Recording::of(&history), "register", expected);
     }
 }
 
