@@ -141,6 +141,7 @@ fn tested_and_untested(instance: &Instance, runner: Runner) -> [Vec<&'static str
 pub(super) fn nothing_tested(instance: &Instance, runner: Runner) -> Option<String> {
     let [tested, untested] = tested_and_untested(instance, runner);
     let cause = match runner {
+        _ if untested == [CALLS_RETURN] && !has_calls(instance) => "no client makes a call",
         Runner::Fast => "the runs are finite",
         Runner::Madsim => "madsim tests no liveness",
     };

@@ -264,7 +264,7 @@ impl<'a> Symbolic<'a> {
     /// Judges all properties. Before it counts one as proved, it writes the evidence into `found`.
     fn first_violation(&mut self, found: &mut SearchResult) -> Checked {
         let explored = self.explore();
-        // Later steps may begin beyond a declared bound.
+        // Steps that are learnt later may start in cut-off states, so their marks don't count.
         self.marks.extend(self.steps.marks());
         if let Some(violating) = explored? {
             return self.counterexample(&violating, &|_| None);
