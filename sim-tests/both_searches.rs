@@ -101,11 +101,12 @@ pub fn compare(scenario: &AnyScenario, transitions_max: usize) -> Result<Agreeme
     if symbolic.marks != explicit.marks || symbolic.histories != explicit.histories {
         return differ("the marks or the histories differ");
     }
-    if symbolic.states == explicit.states {
-        let is_equal = symbolic.evidence == explicit.evidence && symbolic.bound == explicit.bound;
+    let is_equal = symbolic.evidence == explicit.evidence && symbolic.bound == explicit.bound;
+    // The explicit search counts the states of an abstraction if a FIFO queue gets long. By chance,
+    // these may be as many.
+    if symbolic.states == explicit.states && (is_equal || !explicit.has_standing) {
         return if is_equal { Ok(Agreement::Proof) } else { differ("the evidence differs") };
     }
-    // The explicit search counts the states of an abstraction if a FIFO queue gets long.
     let may_differ = symbolic.states > explicit.states || explicit.has_standing;
     if may_differ && symbolic.states == states_with_all_no_ops(scenario) {
         return Ok(Agreement::ProofWithAllNoOps);
