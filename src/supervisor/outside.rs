@@ -115,6 +115,15 @@ impl OutsideFiles {
         own.contains(&file) && !written.values().any(|before| *before == Some(file))
     }
 
+    /// Whether the run may have moved a file that was there before it.
+    pub(crate) fn may_have_moved_older_file(&self) -> bool {
+        let written = &self.0.borrow().written;
+        let has_left = |(path, before): (&PathBuf, &Option<Identity>)| {
+            before.is_some() && Identity::at(path) != *before
+        };
+        written.len() >= PATHS_MAX || written.iter().any(has_left)
+    }
+
     /// Notes that `file` is read, or is in the way of a new one.
     pub(crate) fn note_read(&self, file: Identity) {
         let record = &mut *self.0.borrow_mut();

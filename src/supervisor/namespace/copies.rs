@@ -42,7 +42,7 @@ pub(crate) struct Copies {
     pub anchored: BTreeMap<Identity, Anchored>,
     /// The identity of each anchored copy, by that of its original.
     pub by_original: BTreeMap<Identity, Identity>,
-    /// A path for each file of the workspace with several hard links, once a run needs them.
+    /// A path for each file of the workspace with a hard link outside, once a run needs them.
     pub linked_files: Option<BTreeMap<Identity, PathBuf>>,
     pub moved_in: Vec<MovedIn>,
     pub outside_locks: Option<MutexGuard<'static, ()>>,

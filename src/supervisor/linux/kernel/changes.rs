@@ -241,6 +241,9 @@ impl Kernel {
                 Effect::Alters => {}
                 _ => self.note_entry(real.as_deref(), fresh),
             }
+            if effect == Effect::Relinks {
+                self.release_removed_files();
+            }
         }
     }
 

@@ -105,7 +105,11 @@ fn check(launch: &Launch, seeds: Range<u64>) {
 
 #[test]
 fn a_script_runs_as_on_a_plain_copy_and_changes_no_file_unnamed() {
-    check(&interpreter(Rules::V6), 0..24);
+    let launch = interpreter(Rules::V6);
+    check(&launch, 0..24);
+    // These scripts rename a watched folder or file from outside into the workspace.
+    check(&launch, 98..99);
+    check(&launch, 1145..1146);
 }
 
 #[test]

@@ -73,7 +73,7 @@ impl Kernel {
 
     /// Fills the placeholders that a rename takes out of the machine's directory, and guards the
     /// host's files that it brings in.
-    pub(in crate::linux::kernel) fn fill_departing(
+    pub(in crate::linux::kernel) fn prepare_rename(
         &mut self,
         call: &mut Syscall,
     ) -> Result<Option<Action>> {

@@ -2,7 +2,7 @@
 //! with that folder, as when a run is stopped before it can restore its backup.
 
 use std::fs::{self, File};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use nix::Result;
@@ -40,7 +40,9 @@ fn is_created(outside: &OutsideFiles, real: &Path) -> bool {
     let Ok(metadata) = real.symlink_metadata() else { return true };
     let has_only_created =
         || host_paths(real).is_ok_and(|paths| paths.iter().all(|path| is_created(outside, path)));
-    outside.has_created(Identity::of(&metadata)) && (!metadata.is_dir() || has_only_created())
+    // A watch would notice the listing of a directory, so that is avoided where possible.
+    let may_have_older = metadata.is_dir() && outside.may_have_moved_older_file();
+    outside.has_created(Identity::of(&metadata)) && (!may_have_older || has_only_created())
 }
 
 impl Kernel {
@@ -57,6 +59,13 @@ impl Kernel {
         let file = file.of_tracer("following a file that is moved")?;
         private.copies().moved_in.push(MovedIn { origin: origin.to_owned(), file });
         Ok(())
+    }
+
+    /// Lets go of each such file that the program has removed. Until then, a watch on the file
+    /// would not be told that it is gone.
+    pub(in crate::linux::kernel) fn release_removed_files(&self) {
+        let Some(private) = self.copying_files() else { return };
+        private.copies().moved_in.retain(|it| it.file.metadata().is_ok_and(|it| it.nlink() > 0));
     }
 
     /// Renames each such file back that the program has left in a private folder.

@@ -3,12 +3,15 @@
 //! The supervisor goes by paths, so a change by a hard link or a bind mount outside would reach the
 //! real file.
 
-use std::collections::BTreeMap;
+use std::cell::RefMut;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
+use seedbed_support::small::by_insertion;
 
 use super::copies::host_paths;
 use crate::identity::Identity;
@@ -55,27 +58,43 @@ impl PrivateFiles {
     /// Ends the run if the host's file or directory `real` has a hard link to a file of the
     /// workspace.
     pub(super) fn refuse_links_to_workspace_in(&self, real: &Path) -> Result<()> {
+        // A watch would notice the listing of a directory, so that is avoided where possible.
+        let is_directory = real.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());
+        if is_directory && self.linked_in_workspace().is_empty() {
+            return Ok(());
+        }
         for (file, outside) in self.linked_files(vec![real.to_owned()]) {
-            let mut copies = self.copies();
-            let of_workspace = || self.linked_files(self.workspace.clone());
-            if let Some(inside) = copies.linked_files.get_or_insert_with(of_workspace).get(&file) {
+            if let Some(inside) = self.linked_in_workspace().get(&file) {
                 return Err(refusal(&outside, inside));
             }
         }
         Ok(())
     }
 
-    /// A path for each file with several hard links, at or below the host's paths `unvisited`.
+    /// The [`linked_files`](Self::linked_files) of the workspace.
+    fn linked_in_workspace(&self) -> RefMut<'_, BTreeMap<Identity, PathBuf>> {
+        let find = || self.linked_files(self.workspace.clone());
+        RefMut::map(self.copies(), |copies| copies.linked_files.get_or_insert_with(find))
+    }
+
+    /// A path for each file at or below the host's paths `unvisited` with a hard link elsewhere.
     fn linked_files(&self, mut unvisited: Vec<PathBuf>) -> BTreeMap<Identity, PathBuf> {
         let mut linked = BTreeMap::new();
+        let mut links = BTreeSet::new();
         while let Some(path) = unvisited.pop() {
             let Ok(metadata) = path.symlink_metadata() else { continue };
             if !metadata.is_dir() && metadata.nlink() > 1 {
-                linked.entry(Identity::of(&metadata)).or_insert(path);
+                // A folder of the workspace may lie in another one, or be a second mount of it.
+                let folder = path.parent().and_then(Identity::at);
+                let is_new = links.insert((folder, path.file_name().map(OsStr::to_owned)));
+                let file = linked.entry(Identity::of(&metadata));
+                let (_, elsewhere) = file.or_insert((path, metadata.nlink()));
+                *elsewhere = elsewhere.saturating_sub(is_new.into());
             } else if metadata.is_dir() && self.is_stable(&path) {
                 unvisited.extend(host_paths(&path).unwrap_or_default());
             }
         }
-        linked
+        linked.retain(|_, (_, elsewhere)| *elsewhere > 0);
+        by_insertion(linked.into_iter().map(|(file, (path, _))| (file, path)))
     }
 }

@@ -129,7 +129,7 @@ pub(super) static TABLE: &[Row] = &[
     passed("rename", Files)
         .paths(&[0, 1])
         .on_disk(DiskCall::ByPath)
-        .on_copy(Kernel::fill_departing),
+        .on_copy(Kernel::prepare_rename),
     passed("mkdir", Files).paths(&[0]).on_disk(DiskCall::ByPath),
     passed("rmdir", Files).paths(&[0]).on_disk(DiskCall::ByPath),
     passed("creat", UntrackedOpening).paths(&[0]).on_disk(DiskCall::ByPath),
@@ -317,7 +317,7 @@ pub(super) static TABLE: &[Row] = &[
     passed("renameat", Files)
         .paths(&[1, 3])
         .on_disk(DiskCall::ByPath)
-        .on_copy(Kernel::fill_departing),
+        .on_copy(Kernel::prepare_rename),
     passed("linkat", Files)
         .paths(&[1, 3])
         .on_disk(DiskCall::ByPath)
@@ -383,7 +383,7 @@ pub(super) static TABLE: &[Row] = &[
     passed("renameat2", Files)
         .paths(&[1, 3])
         .on_disk(DiskCall::ByPath)
-        .on_copy(Kernel::fill_departing),
+        .on_copy(Kernel::prepare_rename),
     passed("seccomp", OwnSettings),
     emulated("getrandom", Kernel::getrandom, Virtual),
     passed("memfd_create", OwnDescriptors),
