@@ -125,7 +125,8 @@ impl Options {
     /// Empties the JUnit file, so that CI finds no results of an earlier run after an error.
     pub fn clear_junit(&self) {
         if let Some(path) = self.junit.as_ref().filter(|path| path.is_file()) {
-            let _ = std::fs::write(path, "");
+            // This keeps a log to which `/dev/stdout` leads.
+            let _ = seedbed_support::files::write(path, &|_| Ok(()));
         }
     }
 

@@ -99,6 +99,9 @@ pub fn junit_tells_a_failure_from_a_test_without_a_verdict() {
     project.write("a.xml", "the results of an earlier run");
     project.run("cargo seedbed test --junit a.xml --seeds 0..").expect(2, &[]);
     assert_eq!(project.read("a.xml"), "");
+    project.write("log", "earlier");
+    project.run("cargo seedbed test --junit /dev/stdout --seeds 0.. >>log").expect(2, &[]);
+    assert_eq!(project.read("log"), "earlier");
     let tests = "--include-ignored plain_sum plain_broken exits_always";
     project.run(&format!("cargo seedbed test --junit a.xml -- {tests}")).expect(1, &[]);
     let text = project.read("a.xml");
