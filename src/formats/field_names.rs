@@ -94,11 +94,11 @@ pub(super) fn may_matter_in_event(name: &str) -> bool {
 /// What `true` in a field with this name says about whether the key exists, if anything.
 pub(super) fn says_key_exists(name: &str) -> Option<bool> {
     let name = letters(name);
-    let ends_with = |words: [&str; 4]| words.iter().any(|word| name.ends_with(word));
-    if ends_with(["notfound", "missing", "miss", "absent"]) {
+    let ends_with = |words: &[&str]| words.iter().any(|word| name.ends_with(word));
+    if ends_with(&["notfound", "notexists", "notpresent", "missing", "miss", "absent"]) {
         return Some(false);
     }
-    ends_with(["found", "exists", "hit", "present"]).then_some(true)
+    ends_with(&["found", "exists", "hit", "present"]).then_some(true)
 }
 
 /// What a field seems to say, if anything.

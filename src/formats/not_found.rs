@@ -45,10 +45,17 @@ pub(super) fn lookup<'a>(event: &'a Event, fields: &[Field<'a>]) -> Option<Looku
         }
         let mut all = fields.iter().copied().chain([("value", &event.value)]);
         // After a timeout, a recorder may still write its defaults, such as `"found":false`.
-        let has_no_result = all.clone().any(|(_, value)| Cue::of(value) == Cue::NoResult);
-        let (name, value) = all.find(|field| suggests_absence(*field))?;
-        (!has_no_result).then_some(Lookup::Unclear(name, value))
+        let has_no_result = all.clone().any(states_no_result);
+        let is_default = |(_, value): Field<'_>| has_no_result && !field_names::says_missing(value);
+        let (name, value) = all.find(|field| suggests_absence(*field) && !is_default(*field))?;
+        Some(Lookup::Unclear(name, value))
     })
+}
+
+/// Whether a field is a status or an error which says that its call has no result.
+fn states_no_result((name, value): Field<'_>) -> bool {
+    let is_status = matches!(field_names::purpose(name), Some(Purpose::Status | Purpose::Error));
+    (is_status || name == "value") && Cue::of(value) == Cue::NoResult
 }
 
 /// Whether any field of a failed read may say that the read has found nothing.

@@ -215,6 +215,10 @@ fn a_failed_read_may_have_a_structured_error_or_default_fields() {
         (r#""error":[20,"x"]"#, 3),
         (r#""error":{"code":20}"#, 3),
         (r#""value":404"#, 3),
+        (r#""reason":"NOT_FOUND","message":"answered by the leader""#, 3),
+        (r#""found":false,"timeout":500"#, 3),
+        (r#""not_exists":true"#, 3),
+        (r#""not_exists":false"#, 0),
         (r#""error":"timeout","found":false"#, 0),
         (r#""error":"timeout","message":"no answer after 410 ms""#, 0),
     ] {
