@@ -7,12 +7,15 @@ use std::path::Path;
 
 use seedbed::check::CheckOptions;
 use seedbed::check::scale::{Checkpoint, Scale};
+use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::scenario::AnyScenario;
+use seedbed::world::Params;
 use serde_json::{Value, json};
 
 use super::scale::{on, report};
 use crate::clients::retries::retrying;
+use crate::toys::{N0, Toy, idle, quiet, toys};
 
 /// How far each node counts.
 const LAST: u8 = 4;
@@ -237,6 +240,35 @@ fn an_unchanged_program_expands_no_level_twice() {
     // Each level that a run expands is written to a file of that run.
     assert_eq!(Run::resume(folder).check(&scenario).report, plain(&scenario));
     assert_eq!(files(folder), 2);
+}
+
+/// Two clients write 1, and then read it. `initial` is the first value of the sequential object.
+fn writes_and_reads(initial: u64) -> AnyScenario {
+    let step = |_: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| {
+        if let Call(call, op) = input {
+            ctx.reply(call, op);
+        }
+    };
+    toys(Params { clients: 2, calls: 2, ..quiet(1) }, idle, step)
+        .workload(|client| (N0, client.number as u8))
+        .linearizable_as(Register { initial }, |op, ret| match op {
+            0 => Some((register::Op::Write(1), ret.map(|_| register::Ret::Done))),
+            _ => Some((register::Op::Read, ret.map(|it| register::Ret::Value((*it).into())))),
+        })
+        .into()
+}
+
+#[test]
+fn a_checkpoint_has_merged_histories_and_is_stale_for_another_object() {
+    let folder = tempfile::tempdir().unwrap();
+    Run::create(folder.path(), Some(4)).check(&writes_and_reads(0));
+    let found = Run::resume(folder.path()).check(&writes_and_reads(0));
+    let full = report(&writes_and_reads(0), CheckOptions::full(), &Scale::default());
+    assert!(found.report["histories"].as_u64() < full["histories"].as_u64());
+    assert_eq!((found.report, found.stale), (plain(&writes_and_reads(0)), None));
+    let found = Run::resume(folder.path()).check(&writes_and_reads(1));
+    assert!(found.stale.is_some_and(|note| note.contains("the sequential object has changed")));
+    assert_eq!(found.report, plain(&writes_and_reads(1)));
 }
 
 /// Node 0 sends node 1 a message that it never notices, and counts.

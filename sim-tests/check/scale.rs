@@ -59,7 +59,8 @@ pub(super) fn report(scenario: &AnyScenario, options: CheckOptions, scale: &Scal
 
 /// Safety and liveness, each held and violated; dead messages, clocks, histories and a guided
 /// start.
-const SOME: [&str; 8] = [
+const SOME: [&str; 9] = [
+    "abd/delayed",
     "lease-lock/believed",
     "lease-lock/unfenced",
     "abd/no-write-back",
@@ -151,14 +152,7 @@ fn resume_on_other_processes(names: &[&str]) {
         let (first, _) = run(3, Some(6), Checkpoint::resume);
         let (second, found) = run(1, None, Checkpoint::resume);
         assert!(0 < first && first < second, "{name}: {first} levels, then {second}");
-        let mut plain = report(scenario, CheckOptions::default(), &Scale::default());
-        // A search with a checkpoint keeps all histories, so only such a search has its counts.
-        if plain["histories"] != found["histories"] {
-            assert_eq!([&found["verdict"], &found["trace"]], [&plain["verdict"], &plain["trace"]]);
-            let other = tempfile::tempdir().unwrap();
-            let checkpoint = Checkpoint::create(other.path(), name, (0, 1)).unwrap();
-            plain = report(scenario, CheckOptions::default(), &Scale::default().saved(checkpoint));
-        }
+        let plain = report(scenario, CheckOptions::default(), &Scale::default());
         assert_eq!(found, plain, "{name}");
     }
 }

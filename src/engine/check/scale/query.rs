@@ -1,5 +1,6 @@
 //! A query to a protocol, as a checkpoint stores it: a step of a handler, of the monitors or of the
-//! workload, whether a timer is rare, or whether a client awaits a message.
+//! workload, whether a timer is rare, whether a client awaits a message, or how a history can be
+//! linearized.
 //!
 //! The numbers of values differ between processes, so a query names each value by its digest. The
 //! answer is stored as one digest.
@@ -13,8 +14,8 @@ use crate::protocol::{
     Attempt, CallId, Choice, Chooser, Name, NodeId, Outcome, ProcessId, Reading, Retries,
 };
 use crate::world::{
-    Caller, Digest, Event, FaultTimer, FinalCall, Input, Lane, Monitors, Msg, Numbered, Op,
-    Running, State, StepContext, StepEffect, Timer,
+    Caller, Digest, Entry, Event, FaultTimer, FinalCall, HistoryForm, Input, Lane, Monitors, Msg,
+    Numbered, Op, Record, Running, State, StepContext, StepEffect, Timer,
 };
 
 /// The digest of a value. As bytes it is shorter than as a number of variable length.
@@ -53,6 +54,7 @@ pub(super) enum Query {
     Reset { msg: Key },
     MeansUnknown { op: Key, ret: Key },
     IsFair(SavedInput),
+    Linearizations { property: usize, history: SavedHistory },
 }
 
 /// All that a step of a handler can read.
@@ -259,10 +261,51 @@ impl SavedEvent {
     }
 }
 
+/// A history in real-time order whose responses have no items. A search merges only those.
+#[derive(Hash, Serialize, Deserialize)]
+pub(super) struct SavedHistory(Vec<SavedEntry>);
+
+#[derive(Hash, Serialize, Deserialize)]
+struct SavedEntry {
+    call: CallId,
+    node: NodeId,
+    op: Key,
+    ret: Option<Key>,
+    invoked: u32,
+    returned: Option<u32>,
+}
+
+impl SavedHistory {
+    pub fn new(keys: &mut impl Keys, history: &Record) -> SavedHistory {
+        let mut saved = Vec::new();
+        for &Entry { call, node, op, ret, invoked, returned, .. } in history.unwatched_entries() {
+            let op = keys.key(op);
+            let ret = ret.map(|ret| keys.key(ret));
+            saved.push(SavedEntry { call, node, op, ret, invoked, returned });
+        }
+        SavedHistory(saved)
+    }
+
+    /// The history with these entries. It can be judged, but not continued.
+    pub fn restore(&self, values: &impl Values) -> Option<Record> {
+        let mut history = Record::new(HistoryForm::RealTime);
+        for &SavedEntry { call, node, op, ret, invoked, returned } in &self.0 {
+            let op = values.value(op)?;
+            let ret = match ret {
+                Some(ret) => Some(values.value(ret)?),
+                None => None,
+            };
+            let entry = Entry { call, node, op, ret, items: Vec::new(), invoked, returned };
+            history.calls.entry(call.process).or_default().push(entry);
+        }
+        Some(history)
+    }
+}
+
 /// The answer of user code that panicked.
 pub(super) const PANICKED: Key = *b"panicked";
 
-fn answer(value: impl Hash) -> Key {
+pub(super) fn answer(value: impl Hash) -> Key {
     crate::world::digest_of(&value).to_le_bytes()
 }
 

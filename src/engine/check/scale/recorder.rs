@@ -2,7 +2,8 @@
 //!
 //! The states and transitions of a search follow from these answers and from the scenario's
 //! settings. So a program that gives the same answers has the same levels (`verifier`). Properties
-//! are not recorded: there are too many evaluations, and `properties` repeats them instead.
+//! are not recorded: there are too many evaluations, and `properties` repeats them instead. The
+//! exception is the monitor of linearizability, which decides which histories are merged.
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -24,9 +25,10 @@ use crate::world::{
 use crate::{delegate, forward_settings, released_steps};
 
 use super::query::{
-    Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedInput, SavedNode,
-    SavedStep, attempt_answer, call_answer, fault_timer_answer, final_call_answer, flag_answer,
-    lane_answer, layered_answer, reset_answer, step_answer, watch_answer,
+    Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedHistory, SavedInput,
+    SavedNode, SavedStep, answer, attempt_answer, call_answer, fault_timer_answer,
+    final_call_answer, flag_answer, lane_answer, layered_answer, reset_answer, step_answer,
+    watch_answer,
 };
 
 /// A model that behaves like another one, and keeps a log.
@@ -204,6 +206,13 @@ impl Machine for Recorder {
         self.record(query, result, |is_unknown| flag_answer(*is_unknown))
     }
 
+    fn linearizations(&self, property: usize, history: &Record) -> Option<Linearizations> {
+        let saved = SavedHistory::new(&mut self.keys(), history);
+        let query = Query::Linearizations { property, history: saved };
+        let result = attempt(|| self.inner.linearizations(property, history));
+        self.record(query, result, |monitor| answer(monitor))
+    }
+
     delegate! {
         fn layers() -> &Layers;
         fn has_unsynced_files(disk: Disk) -> bool;
@@ -222,7 +231,6 @@ impl Machine for Recorder {
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
         fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
         fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;
-        fn linearizations(property: usize, history: &Record) -> Option<Linearizations>;
         fn show(sort: Sort, number: u32) -> String;
         fn digest(sort: Sort, number: u32) -> u64;
         fn moved(sort: Sort, number: u32, to: &dyn Model) -> u32;

@@ -251,6 +251,7 @@ fn space_digest(shared: &Shared) -> u64 {
     let judged = (history, properties, may_block);
     let reductions = &shared.reductions;
     let reduced = (reductions.drops_dead, reductions.shows_budgets, reductions.merges_partitions);
+    let reduced = (reduced, shared.evaluator.merges_histories());
     let search = (&shared.space, reduced, reductions.injected_bug, instance.stored_steps(prefix));
     digest_of(&format!("{world:?} {judged:?} {search:?}"))
 }

@@ -12,9 +12,9 @@ use crate::world::panics::catch;
 use crate::world::{Digest, Disk, Event, Model, Monitors, Numbered, Sort, digest_of};
 
 use super::query::{
-    Answered, Key, Keys, PANICKED, Query, SavedCaller, StepArguments, Values, attempt_answer,
-    call_answer, fault_timer_answer, final_call_answer, flag_answer, lane_answer, layered_answer,
-    reset_answer, step_answer, watch_answer,
+    Answered, Key, Keys, PANICKED, Query, SavedCaller, StepArguments, Values, answer,
+    attempt_answer, call_answer, fault_timer_answer, final_call_answer, flag_answer, lane_answer,
+    layered_answer, reset_answer, step_answer, watch_answer,
 };
 use super::recorder::{Digests, Recorder};
 
@@ -121,6 +121,9 @@ impl Verifier {
             }
             Query::IsFair(input) => flag_answer(model.is_fair(input.restore(self)?)),
             Query::IsRare { timer } => flag_answer(model.is_rare(self.value(*timer)?)),
+            Query::Linearizations { property, history } => {
+                answer(model.linearizations(*property, &history.restore(self)?))
+            }
         })
     }
 
@@ -168,5 +171,6 @@ fn difference(query: &Query) -> String {
         Query::MeansUnknown { .. } => "other replies now mean an unknown outcome".to_owned(),
         Query::IsFair(_) => "the set of fair choices has changed".to_owned(),
         Query::IsRare { .. } => "the set of rare timers has changed".to_owned(),
+        Query::Linearizations { .. } => "the sequential object has changed".to_owned(),
     }
 }

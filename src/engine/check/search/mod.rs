@@ -112,11 +112,7 @@ pub(super) fn search_with(
     let found = loop {
         let mut shared = Shared::new(space, options);
         given_up.apply(&mut shared.reductions);
-        // A checkpoint can't tell whether the sequential object has changed.
-        if shared.reductions.may_merge_histories()
-            && !given_up.merged_histories
-            && scale.checkpoint.is_none()
-        {
+        if shared.reductions.may_merge_histories() && !given_up.merged_histories {
             shared.evaluator.merge_histories();
         }
         let (found, has_dropped) = search_once(&shared, options, scale, watch);

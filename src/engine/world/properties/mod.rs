@@ -116,6 +116,11 @@ impl Evaluator {
         self.classes = may_merge.then(HistoryClasses::default);
     }
 
+    /// Whether histories are replaced by the representatives of their classes.
+    pub(crate) fn merges_histories(&self) -> bool {
+        self.classes.is_some()
+    }
+
     /// Whether two of the histories so far have the same class.
     pub(crate) fn has_merged(&self) -> bool {
         self.histories() < self.histories.lock().expect("no judge panics").len()
