@@ -9,8 +9,11 @@ use seedbed::world::World;
 
 use crate::hashing::StateSet;
 
-/// The most work of a symbolic search, in transitions. A broken variant's world may be infinite.
-const SYMBOLIC_MAX: usize = 20_000_000;
+/// The most work of a symbolic search, as a multiple of the explicit search's limit.
+const SYMBOLIC_FACTOR: usize = 100;
+
+/// The most work of a symbolic proof, in transitions.
+const PROOF_MAX: usize = 20_000_000;
 
 /// How the two searches of one world agree.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +26,8 @@ pub enum Agreement {
     Violation(String),
     /// The explicit search has no verdict within its limit.
     TooLarge,
+    /// The symbolic search has reached its limit, and the explicit one has found a violation.
+    Missed,
     /// The symbolic search has no verdict, for this reason.
     Undecided(String),
 }
@@ -64,15 +69,15 @@ pub fn compare(scenario: &AnyScenario, transitions_max: usize) -> Result<Agreeme
     if explicit.verdict.stop().is_some() {
         return Ok(Agreement::TooLarge);
     }
-    let symbolic =
-        checked(scenario, Engine::Symbolic, limited(SYMBOLIC_MAX.min(100 * transitions_max)));
+    let mut symbolic_max = SYMBOLIC_FACTOR * transitions_max;
+    if explicit.verdict.violation().is_none() {
+        symbolic_max = symbolic_max.min(PROOF_MAX);
+    }
+    let symbolic = checked(scenario, Engine::Symbolic, limited(symbolic_max));
     let differ = |what: &str| Err(format!("{what}:\n{explicit}\n{symbolic}"));
     match symbolic.verdict.stop() {
-        Some(Stop::MaxStates(_)) => {
-            let verdict = explicit.verdict.word();
-            return Ok(Agreement::Undecided(format!(
-                "its limit, where the other finds: {verdict}"
-            )));
+        Some(Stop::MaxStates(_)) if explicit.verdict.violation().is_some() => {
+            return Ok(Agreement::Missed);
         }
         Some(stop) if stop.is_impurity() => return differ("the audit has failed"),
         Some(Stop::Unconfirmed(_)) => return differ("the interpreter has not confirmed a result"),
@@ -83,8 +88,7 @@ pub fn compare(scenario: &AnyScenario, transitions_max: usize) -> Result<Agreeme
         return differ("the verdicts differ");
     }
     if explicit.histories > 1 {
-        let states_max = Some(SYMBOLIC_MAX.min(100 * transitions_max));
-        let options = CheckOptions { states_max, ..CheckOptions::default() };
+        let options = CheckOptions { states_max: Some(symbolic_max), ..CheckOptions::default() };
         let merged = checked(scenario, Engine::Symbolic, options);
         if merged.verdict.stop().is_none() && merged.verdict.word() != explicit.verdict.word() {
             return differ(&format!("with merged histories:\n{merged}\nthe verdicts differ"));

@@ -125,6 +125,8 @@ fn the_symbolic_search_cuts_off_the_same_states() {
     // The last three are vacuous.
     for scenario in [
         low(3, 3),
+        // The breadth-first search meets the states after a crash before the saturation does.
+        low(4, 3).crashes(2),
         timed,
         called(Answer::At(9)),
         low(1, 3).covers(["late"]),

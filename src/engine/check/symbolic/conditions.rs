@@ -170,8 +170,11 @@ impl Symbolic<'_> {
         })
     }
 
-    /// Whether the monitors or the history of a key violate a property.
+    /// Whether the monitors or the history of the current key violate a property.
     pub(super) fn is_violating_key(&self, key: KeyId) -> bool {
+        if !self.current.is_judged {
+            return false;
+        }
         let key = self.keys.get(key);
         let history = self.encoding.histories.value(key.history);
         let monitors = Part::Ghosts.index();
@@ -180,8 +183,11 @@ impl Symbolic<'_> {
             || self.evaluator.history(self.instance.machine(), history).is_some()
     }
 
-    /// Some of the vectors of a set that violate an invariant with a key, if any does.
+    /// Some of the vectors of a set that violate an invariant with the current key, if any does.
     pub(super) fn violating(&mut self, key: KeyId, set: Set) -> Set {
+        if !self.current.is_judged {
+            return Set::EMPTY;
+        }
         let has = |kind| self.instance.properties.iter().any(|property| property.kind == kind);
         let reads_system = has(Kind::System) || self.instance.has_bound();
         let mut conditions = Vec::from_iter(reads_system.then_some(Condition::SystemViolates));

@@ -11,7 +11,8 @@ use crate::check::state::ids::{
 use crate::check::state::interner::Table;
 use crate::protocol::NodeId;
 use crate::world::{
-    Budget, DigestMap, InFlight, InFlightMessage, Interval, Msg, Part, Topic, TransitionKind, World,
+    Budget, DigestMap, InFlight, InFlightMessage, Interval, Msg, Part, Record, Topic,
+    TransitionKind, World,
 };
 
 use super::Symbolic;
@@ -166,7 +167,8 @@ impl Symbolic<'_> {
             let (mut world, action) = self.steps.samples[edit.index()].clone();
             world.system.history = Arc::clone(&system.history);
             world.execute(&action).expect("it has been done before");
-            system.history = world.system.history;
+            // A copy has no spare capacity, and histories may take most of the memory.
+            system.history = Arc::new(Record::clone(&world.system.history));
         }
         self.evaluator.merge_history(&mut system);
         let after = self.encoding.histories.intern(system.history);

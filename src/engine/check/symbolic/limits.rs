@@ -14,7 +14,7 @@ use super::{Caches, Symbolic};
 pub const WORK_PER_TRANSITION: u64 = 10;
 
 /// The work that each state adds to an allowance. It is less than the explicit search would spend
-/// on that state. Without clocks, that search drops dead messages, and so has far fewer states.
+/// on that state. Without clocks, many messages are dead, and so that search has far fewer states.
 const WORK_PER_TIMED_STATE: u64 = 14;
 const WORK_PER_UNTIMED_STATE: u64 = 1;
 
@@ -38,7 +38,7 @@ const BYTES_PER_SLOT: u64 = 1_500;
 const EDGES_MAX: usize = 3 << 30;
 
 /// How much work a search may do before it gives way to the explicit search.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Allowance {
     /// The work that it may do in any case. Each state that it finds adds some more.
     pub least: u64,
@@ -83,7 +83,11 @@ impl Symbolic<'_> {
         let Allowance { least, most } = self.allowance;
         let per_state =
             if self.instance.timed() { WORK_PER_TIMED_STATE } else { WORK_PER_UNTIMED_STATE };
-        let earned = least.saturating_add(states.saturating_mul(per_state));
+        let mut earned = least.saturating_add(states.saturating_mul(per_state));
+        // What follows the last state finds none, and needs work too.
+        if self.is_exhausted {
+            earned = earned.saturating_mul(2);
+        }
         let is_spent = |limit: &usize| work / WORK_PER_TRANSITION >= *limit as u64;
         if self.encoding.links.longest > MESSAGES_MAX {
             Some(Obstacle::ManyMessages.into())

@@ -13,7 +13,8 @@
 //   evidence, whole_runs      the verdict: time, open calls, quiescence and liveness
 //   bound                     the states that a declared bound cuts off
 //   cycles, runs              fair cycles; paths and the audit, by the interpreter
-//   reachable, conditions     all states; the states that satisfy a condition
+//   reachable, breadth_first  all states; those near the start
+//   conditions                the states that satisfy a condition
 //   regions                   sets of states with any keys
 //   predecessors, successors  the steps of whole sets, and saturation
 //   keys, steps               what is learnt from the interpreter
@@ -24,6 +25,7 @@
 //   variables, diagram, cache
 
 mod bound;
+mod breadth_first;
 mod cache;
 mod conditions;
 mod cycles;
@@ -63,6 +65,7 @@ use super::space::Space;
 use super::state::ids::{CommonId, MsgId, SelectionId, TransducerId};
 use super::state::interner::Table;
 use super::{CheckOptions, CheckOutcome, SearchResult, Stop};
+use breadth_first::BreadthFirst;
 use cache::Cache;
 use conditions::Condition;
 use diagram::{Diagram, Set};
@@ -99,6 +102,7 @@ struct Caches {
     preimages: Cache<(Set, Set, TransducerId), Set>,
     offers: Cache<(Set, NodeId), Span>,
     successors: Cache<(Set, Job, CommonId), Span>,
+    inner_successors: Cache<(Set, CommonId), Set>,
     saturated: Cache<(Set, CommonId), Set>,
     sources: Cache<(Set, Set, Followed, CommonId), Set>,
     inner_sources: Cache<(Set, Set, SelectionId, CommonId), Set>,
@@ -128,6 +132,8 @@ struct Symbolic<'a> {
     reached: Region,
     /// The reached states that are not expanded, because they lie beyond a declared bound.
     cut_off: Region,
+    /// The search for violations near the start, while it goes on.
+    breadth_first: Option<BreadthFirst>,
     /// The size of `reached`, and of what the current saturation has found.
     states: u64,
     states_in_progress: u64,
@@ -221,6 +227,7 @@ impl<'a> Symbolic<'a> {
             reached: regions.add(),
             cut_off: regions.add(),
             regions,
+            breadth_first: None,
             states: 0,
             states_in_progress: 0,
             is_exhausted: false,
@@ -264,6 +271,7 @@ impl<'a> Symbolic<'a> {
     /// Judges all properties. Before it counts one as proved, it writes the evidence into `found`.
     fn first_violation(&mut self, found: &mut SearchResult) -> Checked {
         let explored = self.explore();
+        self.breadth_first = None;
         // Steps that are learnt later may start in cut-off states, so their marks don't count.
         self.marks.extend(self.steps.marks());
         if let Some(violating) = explored? {

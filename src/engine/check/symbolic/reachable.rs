@@ -10,6 +10,7 @@ use super::Symbolic;
 use super::diagram::Set;
 use super::halt::Halt;
 use super::keys::Rank;
+use super::limits::Allowance;
 use super::regions::Region;
 use super::steps::Top;
 use super::successors::Job;
@@ -36,6 +37,9 @@ impl Symbolic<'_> {
         for key in starts.keys() {
             self.add_to(&mut frontier, key, starts.get(key));
         }
+        if self.allowance == Allowance::UNLIMITED {
+            self.breadth_first = Some(self.begin_breadth_first());
+        }
         while let Some(((_, key), ())) = frontier.keys.pop_first() {
             let entering = frontier.states.get(key);
             frontier.states.set(key, Set::EMPTY);
@@ -46,6 +50,11 @@ impl Symbolic<'_> {
                 return self.between_keys().map(|()| Some(region));
             }
             self.between_keys()?;
+            if let Some(search) = self.breadth_first.take_if(|it| it.violating.is_some()) {
+                self.states = self.states.max(self.size(&search.seen));
+                self.reached = search.seen;
+                return Ok(search.violating);
+            }
         }
         Ok(None)
     }
@@ -61,8 +70,7 @@ impl Symbolic<'_> {
     /// to the frontier. Returns new states that violate an invariant.
     fn expand(&mut self, key: KeyId, entering: Set, frontier: &mut Frontier) -> Result<Set, Halt> {
         self.enter(key);
-        let facts = Rc::clone(&self.current);
-        if facts.is_judged && self.is_violating_key(key) {
+        if self.is_violating_key(key) {
             self.reached.set(key, entering);
             return Ok(entering);
         }
@@ -70,28 +78,38 @@ impl Symbolic<'_> {
         if new.is_empty() {
             return Ok(Set::EMPTY);
         }
-        let violating = if facts.is_judged { self.violating(key, new) } else { Set::EMPTY };
-        if !violating.is_empty() {
-            return Ok(violating);
-        }
-        let new = self.within_bounds(key, new);
-        for step in &facts.global_steps {
-            if !step.keeps_key() {
-                let next = self.key_after(key, step.change);
-                let set = self.image(new, 0, step.transducer);
-                self.keys.note_step(key, next);
+        let violating = self.violating(key, new);
+        if violating.is_empty() {
+            let new = self.within_bounds(key, new);
+            for (next, set) in self.successors_with_other_keys(key, new) {
                 self.add_to(frontier, next, set);
+            }
+        }
+        Ok(violating)
+    }
+
+    /// The successors of a set with the current key by its outer steps, and by the global steps
+    /// that change the key. Each comes with its key.
+    pub(super) fn successors_with_other_keys(&mut self, key: KeyId, set: Set) -> Vec<(KeyId, Set)> {
+        let mut ends = Vec::new();
+        for step in &Rc::clone(&self.current).global_steps {
+            if !step.keeps_key() {
+                ends.push((self.key_after(key, step.change), self.image(set, 0, step.transducer)));
             }
         }
         for node in NodeId::all(self.instance.nodes()) {
-            let mut ends = Vec::new();
-            self.add_outer_successors(key, new, Job::new(node, Top::Key), &mut ends);
-            for (next, set) in ends {
-                self.keys.note_step(key, next);
-                self.add_to(frontier, next, set);
-            }
+            self.add_outer_successors(key, set, Job::new(node, Top::Key), &mut ends);
         }
-        Ok(Set::EMPTY)
+        for (next, _) in &ends {
+            self.keys.note_step(key, *next);
+        }
+        ends
+    }
+
+    /// The successors of a set by a tick, if that keeps the current key.
+    pub(super) fn after_tick(&mut self, set: Set) -> Set {
+        let tick = self.current.global_steps.iter().find(|step| step.keeps_key()).copied();
+        tick.map_or(Set::EMPTY, |tick| self.image(set, 0, tick.transducer))
     }
 
     /// Adds the successors of a set by the outer steps of a job to `ends`, each with its key.
@@ -118,7 +136,6 @@ impl Symbolic<'_> {
     /// Adds some states to `reached`, with all that follow by inner steps and by the ticks that
     /// keep the key. Returns those that are new.
     fn close(&mut self, key: KeyId, entering: Set) -> Result<Set, Halt> {
-        let tick = self.current.global_steps.iter().find(|step| step.keeps_key()).copied();
         // Only regions survive a collection of garbage.
         let [before, waiting] = [self.reached.get(key), entering].map(|set| {
             let region = self.regions.add();
@@ -134,6 +151,9 @@ impl Symbolic<'_> {
             self.note_cut_off(key, front);
             let within = self.within_bounds(key, front);
             let closed = self.saturate(within, 0);
+            if self.is_overtaken() {
+                return Ok(Set::EMPTY);
+            }
             let mut all = self.diagram.union(known, closed);
             if within != front {
                 all = self.diagram.union(all, front);
@@ -142,8 +162,7 @@ impl Symbolic<'_> {
             let added = self.diagram.size(all) - self.diagram.size(known);
             self.states = self.states.saturating_add(added);
             self.states_in_progress = 0;
-            let later = tick.map_or(Set::EMPTY, |tick| self.image(closed, 0, tick.transducer));
-            waiting.set(KeyId::FIRST, later);
+            waiting.set(KeyId::FIRST, self.after_tick(closed));
             self.between_keys()?;
         }
     }

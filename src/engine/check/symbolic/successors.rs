@@ -217,8 +217,35 @@ impl Symbolic<'_> {
         span.range()
     }
 
-    /// Closes a set under all inner steps that touch nothing above its level. After a halt, the
-    /// result is incomplete.
+    /// The successors of a set by one inner step that touches nothing above its level.
+    pub(super) fn inner_successors(&mut self, set: Set, level: Level) -> Set {
+        if set.is_leaf() {
+            return Set::EMPTY;
+        }
+        let key = (set, self.current.context);
+        if let Some(known) = self.caches.inner_successors.get(key) {
+            return known;
+        }
+        let mut found = Vec::new();
+        for place in self.diagram.visit(set) {
+            let edge = self.diagram.edge(place);
+            let rest = self.inner_successors(edge.rest, level + 1);
+            found.push((AboveId::NOTHING, Edge { rest, ..edge }));
+            if let Some(node) = self.encoding.variables.owner(level) {
+                self.add_successors(edge, level, Job::new(node, Top::Level(level)), &mut found);
+            }
+        }
+        let draft = self.diagram.draft();
+        for (_, edge) in found {
+            self.diagram.push(edge.value, edge.rest);
+        }
+        let result = self.diagram.finish_unsorted(draft);
+        self.caches.inner_successors.insert(key, result, self.diagram.cache_size());
+        result
+    }
+
+    /// Closes a set under all inner steps that touch nothing above its level. The result is
+    /// incomplete after a halt, and once the breadth-first search has found a violation.
     pub(super) fn saturate(&mut self, set: Set, level: Level) -> Set {
         if set.is_leaf() {
             return set;
@@ -233,6 +260,7 @@ impl Symbolic<'_> {
         let mut found = Vec::new();
         while let Some((value, rest)) = waiting.pop_first()
             && self.may_go_on()
+            && !self.is_overtaken()
         {
             self.diagram.work += 2;
             let rest = self.saturate(rest, level + 1);
