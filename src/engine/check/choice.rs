@@ -1,9 +1,10 @@
 //! The choice between the explicit and the symbolic search of one space.
 //!
 //! Nothing tells in advance which is faster. So the explicit search begins, and a symbolic one is
-//! attempted each time that the transitions have grown fourfold. An attempt gets a small share of
-//! the work so far, and more for each state that it finds. All work is counted, so the choice is
-//! the same on any machine, and with any number of threads, unless memory runs short.
+//! attempted each time that the transitions have grown fourfold, unless the levels shrink, so that
+//! the end may be near. An attempt gets a small share of the work so far, and more for each state
+//! that it finds. All work is counted, so the choice is the same on any machine, and with any
+//! number of threads, unless memory runs short.
 
 use std::cell::{Cell, RefCell};
 use std::time::Instant;
@@ -80,35 +81,63 @@ fn is_pass(found: &SearchResult) -> bool {
     matches!(found.verdict, CheckOutcome::Holds | CheckOutcome::Vacuous { .. })
 }
 
+/// Decides after each level of the explicit search whether an attempt is due.
+struct Timetable {
+    /// The transitions of all levels so far, and of the widest one.
+    searched: u64,
+    widest: u64,
+    next_attempt: u64,
+}
+
+impl Timetable {
+    /// Adds a level with so many transitions, and returns whether an attempt follows it.
+    fn is_due_after(&mut self, level: u64) -> bool {
+        self.searched += level;
+        self.widest = self.widest.max(level);
+        let is_overdue = self.searched / GROWTH >= self.next_attempt;
+        is_overdue || self.searched >= self.next_attempt && level == self.widest
+    }
+
+    /// The allowance of an attempt that gets at least one part in `share` of the work so far.
+    fn allowance(&self, share: u64) -> Allowance {
+        let work = self.searched * WORK_PER_TRANSITION;
+        Allowance { least: work / share, most: work * FACTOR_MAX }
+    }
+}
+
 /// After a violation, the explicit search goes on, because its counterexample is a shortest one.
 fn either(space: &Space, options: CheckOptions, watch: Watch<'_>) -> SearchResult {
     let begin = Instant::now();
     // The allowance of an attempt follows from the transitions, and so from their limit.
     let symbolic = CheckOptions { states_max: None, ..options };
-    let searched = Cell::new(0);
-    let next_attempt = Cell::new(FIRST_ATTEMPT);
+    let timetable = RefCell::new(Timetable { searched: 0, widest: 0, next_attempt: FIRST_ATTEMPT });
     let last = RefCell::new(None::<Attempt>);
     let is_superseded = Cell::new(false);
     let after_level = &|transitions| {
-        searched.set(searched.get() + transitions as u64);
+        let mut timetable = timetable.borrow_mut();
+        let is_due = timetable.is_due_after(transitions as u64);
         is_superseded.set((watch.after_level)(transitions));
         // The explicit search may begin again after it has been told to end.
         if is_superseded.get() || last.borrow().as_ref().is_some_and(|it| is_pass(&it.found)) {
             return true;
         }
-        if searched.get() < next_attempt.get() {
+        if !is_due {
             return false;
         }
-        let work = searched.get() * WORK_PER_TRANSITION;
-        let allowance = Allowance { least: work / SHARE, most: work * FACTOR_MAX };
-        let attempt = attempt(space, symbolic, watch, allowance);
+        let attempt = attempt(space, symbolic, watch, timetable.allowance(SHARE));
         let may_repeat = attempt.cause_of_size.is_some();
-        next_attempt.set(if may_repeat { searched.get() * GROWTH } else { u64::MAX });
+        timetable.next_attempt = if may_repeat { timetable.searched * GROWTH } else { u64::MAX };
         is_pass(&last.borrow_mut().insert(attempt).found)
     };
     let explicit = search_with(space, options, &Scale::default(), Watch { after_level, ..watch });
-    let Some(mut last) = last.take().filter(|_| !is_superseded.get()) else { return explicit };
-    if is_pass(&explicit) && last.found.verdict.violation().is_some() {
+    let timetable = timetable.into_inner();
+    let mut last = last.into_inner();
+    if is_superseded.get() || timetable.searched < FIRST_ATTEMPT {
+        return explicit;
+    }
+    if is_pass(&explicit)
+        && let Some(last) = last.take_if(|it| it.found.verdict.violation().is_some())
+    {
         return SearchResult { seconds: begin.elapsed().as_secs_f64(), ..last.found };
     }
     // Neither search can be trusted with an impure protocol.
@@ -119,12 +148,12 @@ fn either(space: &Space, options: CheckOptions, watch: Watch<'_>) -> SearchResul
         Stop::Shortage(shortage) => !matches!(shortage, Shortage::Interrupted | Shortage::Time),
         stop => matches!(stop, Stop::MaxStates(_) | Stop::TablesFull),
     };
-    if is_too_large && last.cause_of_size.is_some() {
+    if is_too_large && last.as_ref().is_none_or(|it| it.cause_of_size.is_some()) {
         // The memory of the explicit search is free again, and nothing else is left to try.
         process::measure_memory_anew();
-        let work = searched.get() * WORK_PER_TRANSITION;
-        last = attempt(space, symbolic, watch, Allowance { least: work, most: work * FACTOR_MAX });
+        last = Some(attempt(space, symbolic, watch, timetable.allowance(1)));
     }
+    let Some(last) = last else { return explicit };
     let seconds = begin.elapsed().as_secs_f64();
     if last.found.verdict.stop().is_none() {
         return SearchResult { seconds, ..last.found };
@@ -134,4 +163,23 @@ fn either(space: &Space, options: CheckOptions, watch: Watch<'_>) -> SearchResul
         found = SearchResult { seconds, verdict: found.verdict, ..last.found };
     }
     with_cause(Attempt { found, cause_of_size: last.cause_of_size })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of the first of these levels that an attempt follows.
+    fn first_attempt(levels: impl IntoIterator<Item = u64>) -> Option<usize> {
+        let mut timetable = Timetable { searched: 0, widest: 0, next_attempt: 100 };
+        levels.into_iter().position(|level| timetable.is_due_after(level))
+    }
+
+    #[test]
+    fn an_attempt_waits_while_the_levels_shrink_but_not_for_ever() {
+        assert_eq!(first_attempt([10, 30, 60, 90]), Some(2));
+        assert_eq!(first_attempt([10, 60, 50, 20, 5]), None);
+        assert_eq!(first_attempt([10, 60, 50, 70]), Some(3));
+        assert_eq!(first_attempt([60].into_iter().chain([20; 30])), Some(17));
+    }
 }
