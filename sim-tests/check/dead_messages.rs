@@ -7,13 +7,14 @@ use std::sync::{Arc, Mutex};
 use seedbed::check::reduce::{InjectedBug, Reduce};
 use seedbed::check::{CheckOptions, Checked, Verdict, check};
 use seedbed::prelude::*;
-use seedbed::world::{InFlight, Instance, PartitionKind};
+use seedbed::world::{InFlight, Instance, Params, PartitionKind};
 
 use crate::random::Feature::*;
 use crate::random::Instruction::*;
 use crate::random::Trigger::{self, Boot, Message, Timer};
 use crate::random::{Dice, Machine, Mix, Op, Role, reachable, sum, table_of};
 use crate::random_cases::is_needed;
+use crate::toys::{N0, N1, Step, Toy, ignore, listen, quiet, toys};
 
 /// Phases only rise, so what is ignored often stays so.
 const RATCHETS: Mix = Mix {
@@ -37,6 +38,24 @@ const RATCHETS: Mix = Mix {
     ],
 };
 
+/// Worlds with clocks, in which a message must arrive in time.
+const TIMED: Mix = Mix {
+    always: &[Clocks, Timers, Busy, Climbs, Ignores, Disks, Symmetric, HomeCalls],
+    sometimes: &[
+        (Resends, 40),
+        (Choices, 30),
+        (LateAnswers, 40),
+        (Stopwatches, 20),
+        (Horizon, 10),
+        (Losses, 20),
+        (Duplicates, 20),
+        (Partitions, 25),
+        (Crashes, 25),
+        (Pauses, 25),
+    ],
+    ..RATCHETS
+};
+
 /// A world without properties.
 fn random_world(dice: &mut Dice) -> Scenario<Machine> {
     RATCHETS.world(dice).interchangeable(1..)
@@ -46,6 +65,12 @@ fn random_world(dice: &mut Dice) -> Scenario<Machine> {
 pub fn random_instance(dice: &mut Dice) -> Arc<Instance> {
     let (world, bad) = (random_world(dice), 2 + dice.below(5));
     with_property(world, bad, dice.below(7))
+}
+
+/// A timed world with one kind of property.
+fn random_timed(dice: &mut Dice) -> Arc<Instance> {
+    let world = TIMED.world(dice).interchangeable(1..);
+    with_property(world, 2 + dice.below(5), dice.below(7))
 }
 
 /// A small world without faults, whose property is about whole runs.
@@ -87,23 +112,34 @@ fn gist(found: &Checked) -> impl PartialEq + std::fmt::Debug {
 
 #[test]
 fn verdicts_and_traces_are_those_of_the_full_search() {
-    compare_with_the_full_search(60);
+    compare_with_the_full_search(60, random_instance);
 }
 
 #[test]
 #[ignore = "full size"]
 fn full_size_more_verdicts_and_traces_are_those_of_the_full_search() {
-    compare_with_the_full_search(200);
+    compare_with_the_full_search(200, random_instance);
 }
 
-fn compare_with_the_full_search(cases: u32) {
+#[test]
+fn timed_worlds_have_the_verdicts_and_traces_of_the_full_search() {
+    compare_with_the_full_search(40, random_timed);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_many_timed_worlds_have_the_verdicts_and_traces_of_the_full_search() {
+    compare_with_the_full_search(3_000, random_timed);
+}
+
+fn compare_with_the_full_search(cases: u32, draw: fn(&mut Dice) -> Arc<Instance>) {
     let (mut dice, mut violated, mut smaller) = (Dice::new(45), 0, 0);
     let half = cases / 2;
     for case in 0.. {
         if !is_needed(case, cases, violated > half && smaller > half) {
             break;
         }
-        let instance = random_instance(&mut dice);
+        let instance = draw(&mut dice);
         let Some(full) = full(&instance) else { continue };
         let [dead, all] =
             [Reduce::Dead, Reduce::All].map(|by| found(&instance, by, InjectedBug::None));
@@ -218,10 +254,98 @@ fn a_crash_revives_a_message() {
     assert_ne!(gist(&found(&instance, Reduce::Dead, InjectedBug::NoFaultRevives)), gist(&full));
 }
 
+/// Node 1 ignores the message until its timer has fired. Only a tick leads from the value at which
+/// the message is sent to the one at which the timer is due.
+#[test]
+fn a_tick_revives_a_message() {
+    let boot = |toy: &mut Toy, _, ctx: &mut Context<Toy>| match toy.me {
+        N0 => ctx.send(N1, 7),
+        _ => ctx.arm(0, 1),
+    };
+    let step = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| {
+        if matches!(input, Input::Fired(_)) || !toy.log.is_empty() {
+            listen(toy, input, ctx);
+        }
+    };
+    let world = toys(timed(2, (0, 2)), boot, step);
+    let instance = world.each_node("is not told", |node| !node.log.contains(&7)).instance();
+    let full = full(&instance).expect("it is small");
+    assert!(full.verdict.violation().is_some());
+    assert_eq!(gist(&found(&instance, Reduce::Dead, InjectedBug::None)), gist(&full));
+}
+
+/// Node 1 ignores the message until its clock shows a later time. No step changes that node.
+#[test]
+fn a_clock_revives_a_message() {
+    let boot = |toy: &mut Toy, _, ctx: &mut Context<Toy>| {
+        if toy.me == N0 {
+            ctx.send(N1, 7);
+        }
+    };
+    let step = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| {
+        if ctx.now() > 0 {
+            listen(toy, input, ctx);
+        }
+    };
+    let world = toys(Params { horizon: 3, ..timed(2, (0, 2)) }, boot, step);
+    let instance = world.each_node("is not told", |node| node.log.is_empty()).instance();
+    assert!(found(&instance, Reduce::Dead, InjectedBug::None).verdict.violation().is_some());
+}
+
+/// Two nodes may pass a message back and forth while no time passes, and send a dead one each time.
+/// If that is due at once, it disables the tick again and again, and so that run is fair.
+#[test]
+fn a_dead_message_that_stops_time_is_kept_for_liveness() {
+    let boot = |toy: &mut Toy, _, ctx: &mut Context<Toy>| match toy.me {
+        N0 => ctx.send(N1, 0),
+        _ => ctx.arm(0, 1),
+    };
+    let to_both = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| match input {
+        Input::Recv(from, 0) => {
+            ctx.send(from, 0);
+            ctx.send(toy.me, 1);
+        }
+        Input::Fired(_) => listen(toy, input, ctx),
+        _ => {}
+    };
+    let to_other = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| match input {
+        Input::Recv(from, 0) => (0..2).for_each(|message| ctx.send(from, message)),
+        Input::Fired(_) => listen(toy, input, ctx),
+        _ => {}
+    };
+    let verdict = |step: Step| {
+        let has_fired = |system: &System<Toy>| system.nodes().any(|node| !node.log.is_empty());
+        let world = toys(timed(2, (0, 1)), boot, step).eventually("the timer fires", has_fired);
+        found(&world.instance(), Reduce::Dead, InjectedBug::None).verdict
+    };
+    assert_eq!(verdict(to_other), Verdict::Holds);
+    assert_ne!(verdict(to_both), Verdict::Holds);
+}
+
+#[test]
+fn a_property_at_the_end_sees_the_loss_of_a_dead_message() {
+    let boot = |toy: &mut Toy, _, ctx: &mut Context<Toy>| match toy.me {
+        N0 => ctx.send(N1, 0),
+        _ => ctx.arm(0, 1),
+    };
+    let world = toys(timed(2, (0, 1)), boot, ignore).losses(1);
+    let instance = world.in_the_end("nothing is lost", |system| system.left.losses == 1).instance();
+    let full = full(&instance).expect("it is small");
+    assert!(full.verdict.violation().is_some());
+    assert_eq!(gist(&found(&instance, Reduce::Dead, InjectedBug::None)), gist(&full));
+}
+
+/// A world of toys with perfect clocks, and these bounds on the delay.
+fn timed(nodes: u32, delay: (u32, u32)) -> Params {
+    Params { clocks: seedbed::world::Clocks::Perfect, delay: Some(delay), ..quiet(nodes) }
+}
+
 #[test]
 fn what_is_dropped_does_not_depend_on_threads() {
     let catalogue = models::scenarios();
-    for name in ["abd/single-writer", "paxos/single-decree", "term-election/majority"] {
+    for name in
+        ["abd/single-writer", "abd/delayed", "paxos/single-decree", "term-election/majority"]
+    {
         let scenario = seedbed::scenario::named(&catalogue, name).expect("it is listed");
         let [one, four] = [1, 4].map(|threads| {
             let options = CheckOptions { threads, ..CheckOptions::default() };

@@ -26,6 +26,7 @@ fn compare_on_the_catalogue(transitions_max: usize, step: usize) -> (usize, usiz
             Ok(Agreement::Violation(_)) => {
                 *counts.entry(Agreement::Violation("any".to_owned())).or_default() += 1;
             }
+            Ok(Agreement::Missed) => differences.push(format!("{} is missed", scenario.name)),
             Ok(agreement) => *counts.entry(agreement).or_default() += 1,
             Err(difference) => differences.push(difference),
         }
@@ -80,7 +81,8 @@ fn a_guided_proof_is_not_taken_for_an_idle_world() {
 
 #[test]
 fn equivalent_histories_are_merged_alike_by_both_searches() {
-    let scenario = included("dsm/delayed", &["partitions=0"]);
+    // With a horizon, the explicit search keeps dead messages, as the symbolic one does.
+    let scenario = included("dsm/delayed", &["partitions=0", "horizon=1"]);
     let full = checked(&scenario, Engine::Explicit, CheckOptions::full());
     let [explicit, symbolic] = [Engine::Explicit, Engine::Symbolic]
         .map(|engine| checked(&scenario, engine, CheckOptions::default()));
@@ -144,6 +146,21 @@ fn a_call_that_only_a_fault_can_answer_is_stuck() {
     let scenario = toys(Params { clients: 1, calls: 1, ..quiet(2) }, boot, step).crashes(1);
     let stuck = Agreement::Violation(CALLS_RETURN.to_owned());
     assert_eq!(compare(&scenario.into(), 10_000), Ok(stuck));
+}
+
+/// The last node counts for ever, so the saturation of the first key has no end.
+#[test]
+fn a_violation_is_found_beside_a_node_with_endless_states() {
+    let boot = |_: &mut Toy, _, ctx: &mut Context<Toy>| ctx.arm(0, 1);
+    let step = |toy: &mut Toy, _: Input<Toy>, ctx: &mut Context<Toy>| {
+        toy.log = vec![toy.log.first().map_or(1, |count| count + 1)];
+        ctx.arm(0, 1);
+    };
+    let world = toys(quiet(2), boot, step);
+    let scenario =
+        world.each_pair("one is behind", |one, other| one.log != [3] || other.log != [3]);
+    let violation = Agreement::Violation("one is behind".to_owned());
+    assert_eq!(compare(&scenario.into(), 10_000), Ok(violation));
 }
 
 #[test]

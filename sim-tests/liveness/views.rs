@@ -16,7 +16,8 @@ fn a_short_cycle_of_views_is_noticed_at_once() {
 
 #[test]
 fn a_view_takes_no_state_from_a_correct_protocol() {
+    // With clocks, only a search without a view would drop dead messages.
     let [plain, viewed] =
-        [failover(), with_view(failover())].map(|it| searched(&it, CheckOptions::default()));
+        [failover(), with_view(failover())].map(|it| searched(&it, CheckOptions::full()));
     assert_eq!((viewed.verdict.word(), viewed.states), ("holds", plain.states));
 }

@@ -50,7 +50,7 @@ impl GivenUp {
         let has_bug = reductions.injected_bug != InjectedBug::None;
         let hides_faults = has_dropped && !reductions.shows_budgets;
         match verdict {
-            CheckOutcome::Holds if hides_faults && instance.sees_idle_link_faults() && !has_bug => {
+            CheckOutcome::Holds if hides_faults && instance.sees_link_faults() && !has_bug => {
                 self.faults_of_dead_messages = true;
             }
             CheckOutcome::Holds => return false,
@@ -58,6 +58,9 @@ impl GivenUp {
                 self.proof_only = Some(reason.clone());
             }
             _ if reductions.proof_only.is_some() => self.proof_only = Some(Stop::NoCounterexample),
+            CheckOutcome::Incomplete { reason: Stop::NoCounterexample } if has_dropped => {
+                self.dead_messages = true;
+            }
             CheckOutcome::Incomplete { reason: reason @ Stop::NotSymmetric(_) } if !has_bug => {
                 self.symmetry = Some(reason.clone());
             }

@@ -13,8 +13,12 @@
 //! ignored. If a step refutes that, the search starts again and keeps the message. So with few dead
 //! messages, this reduction can be slower than none.
 //!
-//! - With clocks and on FIFO links, every message has to be delivered in its turn, and none is
-//!   dropped. Neither is one with an `in_the_end` property and `prompt=true` or a declared bound.
+//! - On FIFO links, every message has to be delivered in its turn, and none is dropped. Neither is
+//!   one with an `in_the_end` property and `prompt=true` or a declared bound.
+//! - With clocks, a run must deliver a dead message before its delay is over, and the search leaves
+//!   out those steps. So it can only prove, and a second search that keeps dead messages finds any
+//!   counterexample. They are kept at once with a `horizon`, a declared bound or a `liveness_view`,
+//!   and if the scenario expects a violation.
 //! - Monitors have already seen a dropped message being sent, and a message that causes a mark is
 //!   not ignored.
 //! - `always` and liveness properties can read the fault budgets, so with those, dead messages are
@@ -32,7 +36,7 @@
 //! linearizable continuations are one, and a report counts them once. The search finds that out by
 //! itself: it starts again with all histories if a condition reads one, if a response has items, or
 //! if the translation of an operation for the object depends on its response. It also keeps all
-//! histories with symmetry reduction, a checkpoint, a declared bound or a `liveness_view`.
+//! histories with symmetry reduction, a declared bound or a `liveness_view`.
 //!
 //! # Symmetry
 //!
@@ -361,8 +365,13 @@ fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static s
 
 /// Why dead messages stay in flight in a world, if they do.
 fn keeps_dead(instance: &Instance) -> Option<&'static str> {
-    if instance.timed() {
-        Some("in a timed world, each message in flight constrains the time")
+    let needs_runs = instance.has_bound()
+        || instance.machine.annotations().view.is_some()
+        || instance.expect.violated().is_some();
+    if instance.timed() && instance.horizon() > 0 {
+        Some("a node may ignore a message only until its clock shows a later time")
+    } else if instance.timed() && needs_runs {
+        Some("the runs of a timed world must deliver every message")
     } else if instance.has_final_phase() {
         Some(FINAL_PHASE_READS_ALL)
     } else if instance.settings().links == Links::Fifo {

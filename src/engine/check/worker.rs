@@ -490,9 +490,10 @@ impl<'a> Worker<'a> {
     /// A tick changes no node's state, no call and no monitor, so there is no candidate violation.
     #[inline]
     fn pass_time(&mut self, sink: &mut impl Sink<TransitionInfo>) {
-        let Worker { ticks: Some(ticks), next, .. } = self else { return };
+        let Worker { ticks: Some(ticks), next, steps, .. } = self else { return };
         self.later.clear();
-        if ticks.pass(&mut next.canonicalizer.tables, &self.state, &mut next.state) {
+        let moves = &mut steps.observed.moves;
+        if ticks.pass(&mut next.canonicalizer.tables, &self.state, &mut next.state, moves) {
             self.later.clone_from(&next.state.parts);
             next.hand_over(
                 TransitionInfo { number: ticks.number, ..TransitionInfo::default() },

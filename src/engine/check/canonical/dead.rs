@@ -17,6 +17,9 @@
 //! lose or duplicate it. They only spend a budget, so no shortest counterexample has one, unless a
 //! property reads the budgets.
 //!
+//! In a timed world, a tick is a local step of each node. A dead message stops time only while it
+//! can arrive, so a path of the search becomes a run if those deliveries are added to it.
+//!
 //! Claims and local steps follow from whole levels, so nothing depends on threads.
 
 use std::collections::HashSet;
@@ -48,6 +51,8 @@ const CALLS: usize = 29;
 const CRASHES: u32 = 1 << CALLS;
 
 impl Spent {
+    pub const NOTHING: Spent = Spent(0);
+
     /// What is spent according to one part.
     fn of(content: &Component) -> Spent {
         match content {
@@ -57,7 +62,7 @@ impl Spent {
                 let made = calls.clients.iter().map(|it| (1 << each.min(it.made.into())) - 1);
                 Spent(made.enumerate().fold(0, |bits, (n, made)| bits | made << (n * each)))
             }
-            _ => Spent(0),
+            _ => Spent::NOTHING,
         }
     }
 
@@ -272,9 +277,10 @@ impl Dead {
     fn claim(&mut self, tables: &mut Tables<'_>, claim: Claim, known: u32) -> u32 {
         let Claim { at, message: id, spent } = claim;
         let known = match known {
-            0 if self.refuted[spent.phase()].has(tables, id) || !is_ignored(tables, at, id) => {
+            0 if self.refuted[spent.phase()].has(tables, id) || may_excuse_tick(tables, id) => {
                 ALIVE
             }
+            0 if !is_ignored(tables, at, id) => ALIVE,
             0 => DEAD | spent.0,
             known => known & (DEAD | spent.0),
         };
@@ -291,20 +297,29 @@ impl Dead {
 /// Whether a node ignores a message as soon as it takes inputs.
 fn is_ignored(tables: &mut Tables<'_>, at: NodeValue, id: MsgId) -> bool {
     let (part, value) = at;
-    // Without clocks the other parts don't matter. These are those of the first start.
+    // The other parts don't matter, since the clocks stand still. These are of the first start.
     let mut parts = vec![ValueId::FIRST; tables.shared.parts()];
     parts[part.index()] = value;
     let flight = tables.flight(id).value;
-    let topic = match tables.content(&parts, part).node().expect("it is a node").status {
-        Status::Up => return tables.fate(&parts, id) == Fate::InVain,
-        Status::Absent => return false,
-        Status::Down => Topic::Restart(flight.to),
-        Status::Paused => Topic::Resume(flight.to),
-    };
-    let (world, mut actions) = (tables.world(&parts, &[]), Vec::new());
-    world.transitions_about(topic, &mut actions);
-    let ignores = |up: World| up.fate(&flight) == Fate::InVain;
-    actions.iter().filter(|it| it.torn.is_none()).all(|it| world.next_state(it).is_ok_and(ignores))
+    let status = tables.content(&parts, part).node().expect("it is a node").status;
+    if status == Status::Up && tables.shared.instance.may_stay(flight.from, flight.to) {
+        return tables.fate(&parts, id) == Fate::InVain;
+    }
+    let world = tables.world(&parts, &[]);
+    if status != Status::Down {
+        return world.ignores(&flight);
+    }
+    let mut restarts = Vec::new();
+    world.transitions_about(Topic::Restart(flight.to), &mut restarts);
+    restarts.retain(|restart| restart.torn.is_none());
+    restarts.iter().all(|restart| world.next_state(restart).is_ok_and(|up| up.ignores(&flight)))
+}
+
+/// Whether a message may be all that stops time in a cycle. Weak fairness then owes the cycle no
+/// tick, so a liveness property can tell whether that message is in flight.
+fn may_excuse_tick(tables: &Tables<'_>, id: MsgId) -> bool {
+    let instance = &tables.shared.instance;
+    instance.timed() && tables.flight(id).value.wait.urgent() && instance.liveness().count() > 0
 }
 
 /// What is known about one state of a node.

@@ -1,6 +1,7 @@
 //! The passing of time, cached. A tick changes each part and each message by itself, and each of
 //! them may forbid it. So the interpreter is asked once for each, and not for each state.
 
+use crate::check::canonical::dead::{Move, Spent};
 use crate::check::state::concurrent::{SharedMap, SharedMemo};
 use crate::check::state::ids::{LocalId, MsgId, StepNumber, ValueId};
 use crate::check::state::shared::Shared;
@@ -41,12 +42,14 @@ impl Ticks {
         })
     }
 
-    /// Writes the state after a tick into `next`. Returns whether a tick is enabled.
+    /// Writes the state after a tick into `next`. Returns whether a tick is enabled. `moves` gets
+    /// the new steps that the proof about dead messages needs.
     pub fn pass(
         &mut self,
         tables: &mut Tables<'_>,
         state: &StateVector,
         next: &mut StateVector,
+        moves: &mut Vec<Move>,
     ) -> bool {
         let parts = &state.parts;
         if !state.locals.iter().enumerate().all(|(node, it)| self.allows(tables, parts, node, *it))
@@ -55,7 +58,7 @@ impl Ticks {
         }
         for part in Part::all(tables.shared.instance.nodes()) {
             let known = &mut self.parts[part.index()];
-            match known.memoize(parts[part.index()], || later(tables, parts, part)) {
+            match known.memoize(parts[part.index()], || later(tables, parts, part, moves)) {
                 Some(later) => next.parts[part.index()] = later,
                 None => return false,
             }
@@ -118,11 +121,20 @@ fn local_after_tick(
 
 /// The value of a part after a tick, if it allows one.
 #[cold]
-fn later(tables: &Tables<'_>, parts: &[ValueId], part: Part) -> Option<ValueId> {
+fn later(
+    tables: &Tables<'_>,
+    parts: &[ValueId],
+    part: Part,
+    moves: &mut Vec<Move>,
+) -> Option<ValueId> {
     let mut world = tables.world(parts, &[]);
     if matches!(part, Part::Node(node) if world.ticks_allowed_at(node) == 0) {
         return None;
     }
     world.execute(&TransitionKind::Tick(1).into()).expect("a tick is never refused");
-    Some(tables.shared.interner_mut().intern_part(&world, part))
+    let to = tables.shared.interner_mut().intern_part(&world, part);
+    if tables.shared.reductions.drops_dead && matches!(part, Part::Node(_)) {
+        moves.push(Move { from: (part, parts[part.index()]), to, needs: Spent::NOTHING });
+    }
+    Some(to)
 }

@@ -60,13 +60,18 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
     }
 }
 
-/// Whether a fair run may stay in a component in which a property is not fulfilled. That needs no
-/// path in the world, so the graph may lack states. No choice counts as fair then.
-pub fn has_violating_scc<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
-    let properties = Property::all(&shared.instance);
-    let mut checkers = properties.map(|property| LivenessChecker::new(shared, graph, property));
+/// Whether [`broken`] may find a violation. That needs no path in the world, so the graph may lack
+/// states. No choice counts as fair then.
+pub fn may_be_broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
+    let may_be_violated = |property: Property| {
+        let checker = LivenessChecker::new(shared, graph, property);
+        match property.liveness {
+            Liveness::AlwaysReachable(_) => !checker.lost_states().is_empty(),
+            _ => checker.fair_sccs(&Banned::default()).iter().any(|scc| *scc > 0),
+        }
+    };
     shared.liveness_mark_count() > MARKS_MAX
-        || checkers.any(|checker| checker.fair_sccs(&Banned::default()).iter().any(|scc| *scc > 0))
+        || catch(|| Property::all(&shared.instance).any(may_be_violated)).unwrap_or(true)
 }
 
 /// A fair run in which the nodes change for ever, although no client has a call to make.
@@ -370,9 +375,8 @@ impl<'a> LivenessChecker<'a> {
         }
     }
 
-    /// A shortest path to a state from which neither the mark nor the bound can be reached without
-    /// a fault.
-    fn lost(&self, mark: &str) -> Option<Lasso> {
+    /// The states from which neither the mark nor the bound can be reached without a fault.
+    fn lost_states(&self) -> Vec<State> {
         let goal = |edge: &Edge| !edge.step.is_fault() && !self.goes(edge);
         let good = |state: &State| {
             self.graph.is_cut_off(*state) || self.graph.edges(*state).iter().any(goal)
@@ -382,7 +386,12 @@ impl<'a> LivenessChecker<'a> {
             self.graph.edges(from).iter().any(|edge| edge.to == to && !edge.step.is_fault())
         });
         let is_lost = |state: &State| self.open[*state as usize] && near[*state as usize] == FAR;
-        let lost = self.graph.states().filter(is_lost);
+        self.graph.states().filter(is_lost).collect()
+    }
+
+    /// A shortest path to one of the [`lost_states`](Self::lost_states).
+    fn lost(&self, mark: &str) -> Option<Lasso> {
+        let lost = self.lost_states().into_iter();
         let near = self.back.distances(lost.map(|state| (0, state)).collect(), |_, _| true);
         let mut walk = Walk::to_nearest(self, &near)?;
         walk.down(&near, |_, _| true);

@@ -54,6 +54,11 @@ pub(in crate::check) fn decided(
         let full = Arc::new(instance.with_settings(settings));
         return decided(super::decided(&full, options, search), &full, options, search);
     }
+    if is_cut_short && instance.timed() && options.reduce.dead() && first.reduction.is_some() {
+        // Nor must it be smaller than with dead messages, which the second search has.
+        let options = CheckOptions { reduce: Reduce::None, ..options };
+        return decided(super::decided(instance, options, search), instance, options, search);
+    }
     let first = SearchResult { seconds: first.seconds + second.seconds, ..first };
     if second.verdict == CheckOutcome::Holds {
         return SearchResult { always_quiescent: true, ..first };

@@ -41,6 +41,7 @@ impl Search<'_> {
         let (mut goals, stop) = match levels {
             Levels::AllSafe => (HashSet::new(), None),
             Levels::Violating(states) => (states, None),
+            Levels::Stopped(Stop::Superseded) => return incomplete(Stop::Superseded),
             Levels::Stopped(stop) => (HashSet::new(), Some(stop)),
         };
         let mut level = self.bfs.depth() - 1;
@@ -53,12 +54,26 @@ impl Search<'_> {
         let (checker, scale) = (&self.shared.evaluator, self.peers.scale);
         let conclusion = match self.undecided_state().or(stop) {
             _ if !goals.is_empty() => self.violated(level, goals, |world| checker.examine(world)),
+            // A world is not idle if its runs have deliveries that the search has left out.
+            None if self.bfs.depth() == 1 && self.has_left_out_deliveries() => {
+                incomplete(Stop::NoCounterexample)
+            }
             None => self.whole_runs(options),
             Some(stop) => incomplete(stop),
         };
         let Some(why) = scale.failure() else { return conclusion };
         self.exhausted = false;
         incomplete(Stop::Io(format!("{why}; the last complete level is {}", self.levels)))
+    }
+
+    /// Whether the search has left out steps that a counterexample needs.
+    pub(super) fn can_only_prove(&self) -> bool {
+        self.shared.reductions.proof_only.is_some() || self.has_left_out_deliveries()
+    }
+
+    /// Whether the search has dropped dead messages that a run must deliver in time.
+    pub(super) fn has_left_out_deliveries(&self) -> bool {
+        self.shared.instance.timed() && self.proof.has_dropped
     }
 
     /// The violation in one of these states of one level, and a shortest path to it. There is none
@@ -69,7 +84,7 @@ impl Search<'_> {
         goals: HashSet<Vec<u8>>,
         violation: impl Fn(&World) -> Option<Finding>,
     ) -> Conclusion {
-        if self.shared.reductions.proof_only.is_some() {
+        if self.can_only_prove() {
             return incomplete(Stop::NoCounterexample);
         }
         let trace = self.shortest(level, goals);

@@ -72,6 +72,9 @@ impl Search<'_> {
         if copies < COPIES_MIN.max(copies_before + 1) || work < WORK_MIN.max(2 * work_before) {
             return None;
         }
+        if self.has_left_out_deliveries() {
+            return Some(Stop::NoCounterexample);
+        }
         self.inboxes.examined = (copies, work);
         let (level, space) = (self.bfs.depth() - 1, &self.shared.space);
         let crowded = self.most_crowded(level).ok()?;

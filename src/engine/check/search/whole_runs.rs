@@ -128,11 +128,14 @@ impl Search<'_> {
     /// Judges the liveness properties on the graph of all states.
     fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<InGraph, Stop> {
         let shared = self.shared;
+        let can_only_prove = self.can_only_prove();
         let graph = Graph::of(shared, &mut self.workers, &mut self.bfs.store, options)?;
-        let lasso = match shared.reductions.proof_only {
-            None => lasso::broken(shared, &graph),
-            Some(_) if lasso::has_violating_scc(shared, &graph) => Err(Stop::NoCounterexample),
-            Some(_) => Ok(None),
+        let lasso = if !can_only_prove {
+            lasso::broken(shared, &graph)
+        } else if lasso::may_be_broken(shared, &graph) {
+            Err(Stop::NoCounterexample)
+        } else {
+            Ok(None)
         };
         Ok(match lasso {
             Ok(None) if self.cut_off.states == 0 => InGraph::NoViolation(None),

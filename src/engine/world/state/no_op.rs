@@ -72,6 +72,15 @@ impl World {
         }
     }
 
+    /// Whether nothing comes of a message at its receiver as that is now, on any kind of link.
+    pub(crate) fn ignores(&self, flight: &InFlightMessage) -> bool {
+        match self.system.node(flight.to).status {
+            Status::Absent => false,
+            Status::Down => true,
+            Status::Up | Status::Paused => !self.probe_delivery(flight).any(|it| it.changes()),
+        }
+    }
+
     /// Whether the arrival of a message is a transition, for some choices.
     pub(crate) fn delivery_has_effect(&self, flight: &InFlightMessage) -> bool {
         let is_up = self.system.node(flight.to).status == Status::Up;

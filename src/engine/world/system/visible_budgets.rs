@@ -38,15 +38,20 @@ impl Instance {
         self.machine.annotations().depends_on_budgets.store(true, Relaxed);
     }
 
-    /// Whether a condition may notice the loss or duplication of a dead or repeatable message.
-    pub(crate) fn sees_idle_link_faults(&self) -> bool {
-        self.has_idle_link_faults() && self.depends_on_budgets()
+    /// Whether a condition may notice the loss or duplication of a message by the budgets alone.
+    pub(crate) fn sees_link_faults(&self) -> bool {
+        self.has_link_faults() && self.depends_on_budgets()
     }
 
-    /// Whether a search may leave out losses and duplicates that change nothing but their budgets.
-    fn has_idle_link_faults(&self) -> bool {
+    /// Whether a condition may notice the loss or duplication of a repeatable message. A timed
+    /// world has no such messages.
+    pub(crate) fn sees_idle_link_faults(&self) -> bool {
+        self.sees_link_faults() && !self.timed()
+    }
+
+    fn has_link_faults(&self) -> bool {
         let Budgets { losses, duplicates, .. } = self.budgets();
-        losses | duplicates > 0 && !self.timed()
+        losses | duplicates > 0
     }
 }
 
@@ -90,7 +95,7 @@ impl System {
         let (varied, most): (&[Budget], _) = match kind {
             _ if instance.depends_on_budgets() => return,
             Kind::Quiescent => (&Budget::ALL, instance.budgets()),
-            Kind::System if instance.has_idle_link_faults() => {
+            Kind::System if instance.has_link_faults() && !instance.timed() => {
                 (&[Budget::Losses, Budget::Duplicates], self.budgets())
             }
             _ => return,
