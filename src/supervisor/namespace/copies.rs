@@ -1,9 +1,9 @@
 //! What a machine remembers about the copies of the host's files that its programs hold.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::SystemTime;
 
 use crate::identity::Identity;
 
@@ -29,8 +29,10 @@ pub(crate) struct Anchored {
 #[derive(Debug)]
 pub(crate) struct MovedIn {
     pub origin: PathBuf,
-    /// A descriptor that follows the file through further renames.
-    pub file: File,
+    /// The file is found again by its identity, since a watch could tell that it is held open.
+    pub file: Identity,
+    /// When the file was created. A later file may get the identity of one that was removed.
+    pub born: Option<SystemTime>,
 }
 
 /// The state of a machine that copies each file of an overlay before a program holds it.

@@ -241,9 +241,6 @@ impl Kernel {
                 Effect::Alters => {}
                 _ => self.note_entry(real.as_deref(), fresh),
             }
-            if effect == Effect::Relinks {
-                self.release_removed_files();
-            }
         }
     }
 

@@ -110,6 +110,7 @@ fn a_script_runs_as_on_a_plain_copy_and_changes_no_file_unnamed() {
     // These scripts rename a watched folder or file from outside into the workspace.
     check(&launch, 98..99);
     check(&launch, 1145..1146);
+    check(&launch, 3158..3159);
 }
 
 #[test]

@@ -90,7 +90,7 @@ impl Kernel {
         };
         if let Some(entering) = entering {
             private.refuse_links_to_workspace_in(&entering)?;
-            self.note_moving_in(&entering)?;
+            self.note_moving_in(&entering);
         }
         // A watch would notice if the tracer looked for the placeholders in a directory.
         let is_directory = inside.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());

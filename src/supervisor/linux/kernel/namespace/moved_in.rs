@@ -1,20 +1,16 @@
 //! Puts back the host's files that a program has renamed into a private folder. They would be lost
 //! with that folder, as when a run is stopped before it can restore its backup.
 
-use std::fs::{self, File};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 
-use nix::Result;
-use nix::libc::{O_NOFOLLOW, O_PATH};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
 use super::copies::host_paths;
-use crate::disk::path_of;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::tracer_error::TracerResult;
 use crate::namespace::MovedIn;
 use crate::outside::OutsideFiles;
 
@@ -45,43 +41,54 @@ fn is_created(outside: &OutsideFiles, real: &Path) -> bool {
     outside.has_created(Identity::of(&metadata)) && (!may_have_older || has_only_created())
 }
 
+/// A path for each of the `moved` files that is at or below `folder`.
+fn find(moved: &[MovedIn], folder: &Path) -> BTreeMap<Identity, PathBuf> {
+    let mut found = BTreeMap::new();
+    let mut unvisited = vec![folder.to_owned()];
+    while let Some(path) = unvisited.pop() {
+        let Ok(metadata) = path.symlink_metadata() else { continue };
+        if metadata.is_dir() {
+            unvisited.extend(host_paths(&path).unwrap_or_default());
+        }
+        let file = Identity::of(&metadata);
+        if moved.iter().any(|it| it.file == file && it.born == metadata.created().ok()) {
+            found.insert(file, path);
+        }
+    }
+    found
+}
+
 impl Kernel {
     /// Notes that the host's file `origin` is about to be renamed into a private folder.
-    pub(super) fn note_moving_in(&self, origin: &Path) -> Result<()> {
-        let Some(private) = self.copying_files().filter(|_| origin.symlink_metadata().is_ok())
-        else {
-            return Ok(());
-        };
-        if self.devices.outside.as_ref().is_some_and(|outside| is_created(outside, origin)) {
-            return Ok(());
-        }
-        let file = File::options().read(true).custom_flags(O_PATH | O_NOFOLLOW).open(origin);
-        let file = file.of_tracer("following a file that is moved")?;
-        private.copies().moved_in.push(MovedIn { origin: origin.to_owned(), file });
-        Ok(())
-    }
-
-    /// Lets go of each such file that the program has removed. Until then, a watch on the file
-    /// would not be told that it is gone.
-    pub(in crate::linux::kernel) fn release_removed_files(&self) {
+    pub(super) fn note_moving_in(&self, origin: &Path) {
         let Some(private) = self.copying_files() else { return };
-        private.copies().moved_in.retain(|it| it.file.metadata().is_ok_and(|it| it.nlink() > 0));
+        let Ok(metadata) = origin.symlink_metadata() else { return };
+        if self.devices.outside.as_ref().is_some_and(|outside| is_created(outside, origin)) {
+            return;
+        }
+        let file = Identity::of(&metadata);
+        let born = metadata.created().ok();
+        private.copies().moved_in.push(MovedIn { origin: origin.to_owned(), file, born });
     }
 
     /// Renames each such file back that the program has left in a private folder.
     pub(in crate::linux::kernel) fn restore_moved_files(&self) {
         let Some(private) = self.copying_files() else { return };
         let moved = std::mem::take(&mut private.copies().moved_in);
-        for MovedIn { origin, file } in moved.into_iter().rev() {
-            let Ok(real) = fs::read_link(path_of(&file)) else { continue };
-            let is_there = Identity::at(&real) == file.metadata().ok().as_ref().map(Identity::of);
-            if !is_there || !real.starts_with(&private.directory) {
+        if moved.is_empty() {
+            return;
+        }
+        let found = find(&moved, &private.directory);
+        for MovedIn { origin, file, .. } in moved.into_iter().rev() {
+            // The file may have been put back already, also within a folder.
+            let Some(real) = found.get(&file).filter(|real| Identity::at(real) == Some(file))
+            else {
                 continue;
-            }
+            };
             // The program may have removed the file's folder, or moved copies into a moved one.
             let _ = origin.parent().map(fs::create_dir_all);
             let _ = private.fill_all();
-            if let Some(path) = put_back(&real, &origin) {
+            if let Some(path) = put_back(real, &origin) {
                 self.devices.outside.iter().for_each(|outside| outside.note_change(&path, None));
             }
         }
