@@ -107,10 +107,10 @@ fn check(launch: &Launch, seeds: Range<u64>) {
 fn a_script_runs_as_on_a_plain_copy_and_changes_no_file_unnamed() {
     let launch = interpreter(Rules::V6);
     check(&launch, 0..24);
-    // These scripts rename a watched folder or file from outside into the workspace.
-    check(&launch, 98..99);
-    check(&launch, 1145..1146);
-    check(&launch, 3158..3159);
+    // These scripts rename files and folders from outside into the workspace, also watched ones.
+    for seed in [98, 1145, 3158, 3353] {
+        check(&launch, seed..seed + 1);
+    }
 }
 
 #[test]

@@ -11,6 +11,7 @@ use rustix::io::Errno;
 use super::copies::host_paths;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
+use crate::linux::kernel::path_requests::real_path;
 use crate::namespace::MovedIn;
 use crate::outside::OutsideFiles;
 
@@ -88,7 +89,8 @@ impl Kernel {
             // The program may have removed the file's folder, or moved copies into a moved one.
             let _ = origin.parent().map(fs::create_dir_all);
             let _ = private.fill_all();
-            if let Some(path) = put_back(real, &origin) {
+            // That folder may also be a symbolic link by now.
+            if let Some(path) = put_back(real, &origin).and_then(|path| real_path(&path)) {
                 self.devices.outside.iter().for_each(|outside| outside.note_change(&path, None));
             }
         }
