@@ -16,13 +16,21 @@ use crate::both_searches::{Agreement, checked, compare};
 use crate::simulate::second_runs::lease::lease;
 use crate::toys::{N0, Toy, idle, quiet, toys};
 
+/// The most transitions of the explicit search at night.
+const NIGHTLY_MAX: usize = 6_000_000;
+
 /// Compares the searches on each small world of the catalogue that is within a limit. Returns the
 /// number of proofs, and that of violations.
 fn compare_on_the_catalogue(transitions_max: usize, step: usize) -> (usize, usize) {
     let mut counts = BTreeMap::<Agreement, usize>::new();
     let mut differences = Vec::new();
     for scenario in scenarios().iter().filter(|it| it.checkable()).step_by(step) {
-        match compare(scenario, transitions_max) {
+        let mut agreement = compare(scenario, transitions_max);
+        // A property of whole runs needs all states, however near its violation is.
+        if agreement == Ok(Agreement::Missed) && transitions_max < NIGHTLY_MAX {
+            agreement = compare(scenario, NIGHTLY_MAX);
+        }
+        match agreement {
             Ok(Agreement::Violation(_)) => {
                 *counts.entry(Agreement::Violation("any".to_owned())).or_default() += 1;
             }
@@ -48,7 +56,7 @@ fn both_searches_agree_on_small_worlds_of_the_catalogue() {
 #[test]
 #[ignore = "nightly"]
 fn nightly_both_searches_agree_on_the_catalogue() {
-    let (proofs, violations) = compare_on_the_catalogue(6_000_000, 1);
+    let (proofs, violations) = compare_on_the_catalogue(NIGHTLY_MAX, 1);
     assert!(proofs >= 389 && violations >= 300, "{proofs} proofs, {violations} violations");
 }
 
