@@ -52,9 +52,14 @@ fn largest_proofs(folder: &Path, names: &mut Vec<String>) {
 
 /// The JSON report of `check` by a program.
 pub fn check(program: &Path, arguments: &str) -> Value {
+    check_with(program, &Vec::from_iter(arguments.split(' ')))
+}
+
+/// Like [`check`], for arguments that may contain spaces.
+pub fn check_with(program: &Path, arguments: &[&str]) -> Value {
     let mut command = Command::new(program);
     command.env(AS_COMMAND, "1").args(["check", "--json", "--threads", "1"]);
-    let output = command.args(arguments.split(' ')).output().expect("the program can be run");
+    let output = command.args(arguments).output().expect("the program can be run");
     serde_json::from_slice(&output.stdout).expect("it writes JSON")
 }
 
@@ -99,7 +104,7 @@ pub fn stateright_states_per_second(world: &str) -> f64 {
     report.states as f64 / report.seconds
 }
 
-fn median(mut values: Vec<f64>) -> f64 {
+pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     values[values.len() / 2]
 }

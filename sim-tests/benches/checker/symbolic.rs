@@ -3,8 +3,13 @@
 //!
 //! The explicit search and stateright can't finish these worlds quickly. So their rates are those
 //! of their first transitions, without reductions.
+//!
+//! If `BEFORE` names the command `seedbed` of an earlier commit, a second table compares the times
+//! in which both prove the safety properties of seven timed worlds.
 
-use crate::catalogue::{check, stateright_states_per_second};
+use std::path::Path;
+
+use crate::catalogue::{check, check_with, median, stateright_states_per_second};
 
 const WORLDS: [&str; 6] = [
     "lease-lock/paused --set clients=4 --set nodes=6",
@@ -13,6 +18,28 @@ const WORLDS: [&str; 6] = [
     "pram/delayed --set calls=12",
     "sentinel/semi-sync --set delay=[0,1] --set calls=2",
     "eager-release/delayed --set pauses=1 --set pause=4",
+];
+
+/// Timed worlds that the explicit search can finish, each with its safety properties.
+const SAFETY_PROOFS: [(&str, &[&str]); 7] = [
+    ("dsm/delayed --set calls=4", &[]),
+    ("dsm/delayed --set calls=3", &[]),
+    (
+        "lease-lock/paused --set clients=3 --set nodes=5",
+        &[
+            "one live lease",
+            "writes land in grant order",
+            "no token twice",
+            "the newest token is never refused",
+        ],
+    ),
+    ("pram/delayed --set calls=10", &["pram"]),
+    ("abd/delayed --set calls=2", &[]),
+    (
+        "sentinel/semi-sync --set delay=[0,1]",
+        &["one master per epoch", "acknowledged writes survive"],
+    ),
+    ("eager-release/delayed --set pauses=1 --set pause=4", &[]),
 ];
 
 /// A depth that no search reaches turns the side searches off.
@@ -43,4 +70,33 @@ pub fn table() {
             chosen_bytes / 1e6,
         );
     }
+    if let Some(before) = std::env::var_os("BEFORE") {
+        compare_safety_proofs(&program, Path::new(&before));
+    }
+}
+
+/// Prints how many times as fast as `before` the `program` is, with the search that it chooses and
+/// with the symbolic one.
+fn compare_safety_proofs(program: &Path, before: &Path) {
+    println!("safety only; the speeds as ratios to the earlier commit");
+    println!("{:52}its seconds    auto  symbolic", "world");
+    let mut chosen_ratios = Vec::new();
+    let mut symbolic_ratios = Vec::new();
+    for (world, properties) in SAFETY_PROOFS {
+        let seconds = |program: &Path, options: &[&str]| {
+            let mut arguments = Vec::from_iter(world.split(' '));
+            arguments.extend(options);
+            arguments.extend(properties.iter().flat_map(|name| ["--property", name]));
+            let report = check_with(program, &arguments);
+            assert_eq!(report["verdict"], "holds", "{world}");
+            report["seconds"].as_f64().expect("a number")
+        };
+        let earlier = seconds(before, &[]);
+        let chosen = earlier / seconds(program, &[]);
+        let symbolic = earlier / seconds(program, &["--engine", "symbolic"]);
+        println!("{world:52}{earlier:>11.1}{chosen:>8.1}{symbolic:>10.1}");
+        chosen_ratios.push(chosen);
+        symbolic_ratios.push(symbolic);
+    }
+    println!("{:63}{:>8.1}{:>10.1}", "the median", median(chosen_ratios), median(symbolic_ratios));
 }
