@@ -7,10 +7,10 @@ use std::{env, fmt, io};
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::package::Package;
 use seedbed_libtest::warning::warn;
-use seedbed_programs::crash::{self, Command, Fault, Options, POINTS_MAX, Test};
+use seedbed_programs::clusters::closures::Report;
+use seedbed_programs::crash::{self, Command, Options, POINTS_MAX, Severity, Test};
 use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::verdict::Verdict;
-use seedbed_programs::servers::closures::Report;
 use seedbed_support::digest::digest_of;
 
 use crate::case::Case;
@@ -70,7 +70,7 @@ pub struct CrashTest {
     setup: Option<Main>,
     command: Main,
     check: Main,
-    harshest: Fault,
+    harshest: Severity,
     has_one_file_system: bool,
     /// Whether writes and syncs fail, if the test says so.
     has_disk_errors: Option<bool>,
@@ -99,7 +99,7 @@ impl CrashTest {
             setup: None,
             command: Box::new(|_| command(Promises).report()),
             check: Box::new(move |_| check(promises()).report()),
-            harshest: Fault::PowerLoss,
+            harshest: Severity::PowerLoss,
             has_one_file_system: false,
             has_disk_errors: None,
             recoveries: 0,
@@ -117,8 +117,8 @@ impl CrashTest {
     /// Sets what a power loss may undo. The default is [`FileSystem::Journaled`].
     pub fn file_system(self, model: FileSystem) -> CrashTest {
         let harshest = match model {
-            FileSystem::Journaled => Fault::PowerLoss,
-            FileSystem::Posix => Fault::PosixPowerLoss,
+            FileSystem::Journaled => Severity::PowerLoss,
+            FileSystem::Posix => Severity::PosixPowerLoss,
         };
         CrashTest { harshest, ..self }
     }
@@ -137,7 +137,7 @@ impl CrashTest {
 
     /// Tries only crashes, after which all that was written survives.
     pub fn without_power_loss(self) -> CrashTest {
-        CrashTest { harshest: Fault::Crash, ..self }
+        CrashTest { harshest: Severity::Crash, ..self }
     }
 
     /// Sets whether each write and sync fails in a run of its own, with `EIO`, or with `ENOSPC`
@@ -221,7 +221,7 @@ impl CrashTest {
             has_closures: true,
             harshest: self.harshest,
             has_one_file_system: self.has_one_file_system,
-            has_disk_errors: self.has_disk_errors.unwrap_or(self.harshest != Fault::Crash),
+            has_disk_errors: self.has_disk_errors.unwrap_or(self.harshest != Severity::Crash),
             recoveries: self.recoveries,
             points_max: self.points_max,
             seed: self.seed,

@@ -4,15 +4,15 @@ use std::env;
 use std::time::Duration;
 
 use seedbed_libtest::package::Package;
+use seedbed_programs::clusters::cluster::Cluster;
+use seedbed_programs::clusters::file::{BEFORE_LOAD, Command, File, FileSystem, OnExit, UserFault};
+use seedbed_programs::clusters::invariant::Invariant;
+use seedbed_programs::clusters::template::literal;
+use seedbed_programs::clusters::{Origin, Test, Trace, options};
 use seedbed_programs::harness::front_end::{FrontEnd, Setting};
 use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::settings::{Distribution, Nemesis, Settings};
 use seedbed_programs::harness::verdict::WITHIN_LIMITS;
-use seedbed_programs::servers::cluster::Cluster;
-use seedbed_programs::servers::file::{BEFORE_LOAD, Command, File, FileSystem, OnExit, UserFault};
-use seedbed_programs::servers::invariant::Invariant;
-use seedbed_programs::servers::template::literal;
-use seedbed_programs::servers::{Origin, Test, Trace, options};
 
 use crate::groups::Group;
 use crate::node::{self, Main, Node, Stage};

@@ -3,11 +3,11 @@
 use seedbed_libtest::commands::{TestCommand, quoted_path};
 use seedbed_libtest::variables::{self, Keep};
 use seedbed_libtest::warning::warn;
+use seedbed_programs::clusters::Trace;
 use seedbed_programs::harness::regressions::file_name;
 use seedbed_programs::harness::show::{Files, Selection, Show, explanation};
 use seedbed_programs::harness::shrink::{Budget, shrink};
 use seedbed_programs::harness::text::excerpt;
-use seedbed_programs::servers::Trace;
 use seedbed_support::label::Label;
 use seedbed_support::progress::Progress;
 

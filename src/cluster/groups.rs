@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use std::process::Termination;
 use std::time::Duration;
 
-use seedbed_programs::servers::file::{self, Command, Ready};
+use seedbed_programs::clusters::file::{self, Command, Ready};
 
 #[cfg(feature = "tokio")]
 use crate::client::Client;

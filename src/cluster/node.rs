@@ -10,9 +10,9 @@ use std::process::{self, ExitCode};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{env, io, thread};
 
+use seedbed_programs::clusters::Origin;
+use seedbed_programs::clusters::closures::{Location, Panic, Report};
 use seedbed_programs::harness::settings::name_of;
-use seedbed_programs::servers::Origin;
-use seedbed_programs::servers::closures::{Location, Panic, Report};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::process::Termination;
 
-use seedbed_programs::servers::file::Command;
+use seedbed_programs::clusters::file::Command;
 
 #[cfg(feature = "tokio")]
 use crate::node::{Flavor, block_on};

@@ -4,8 +4,8 @@
 //! The property of an Antithesis assertion has its message as its name. That of a history has the
 //! name of its consistency model, such as `linearizable`.
 
+use seedbed_programs::clusters::properties;
 use seedbed_programs::harness::verdict;
-use seedbed_programs::servers::properties;
 
 /// No thread or task of a closure panics.
 pub const NO_NODE_PANICS: &str = properties::NO_PANIC;

@@ -7,11 +7,11 @@ use seedbed_libtest::commands::quoted_path;
 use seedbed_libtest::ownership::TestName;
 use seedbed_libtest::package::{Package, default_corpus};
 use seedbed_libtest::warning::warn;
+use seedbed_programs::clusters::{Origin, Test};
+use seedbed_programs::harness::failure_rate::FailureRate;
 use seedbed_programs::harness::front_end::FrontEnd;
-use seedbed_programs::harness::regressions::{self, Keep, Misfit, damaged};
-use seedbed_programs::harness::share::Share;
+use seedbed_programs::harness::regressions::{self, Incompatibility, Keep, damaged};
 use seedbed_programs::harness::store::{Saved, Store};
-use seedbed_programs::servers::{Origin, Test};
 use serde::Deserialize;
 
 /// The traces of the running test that are for a later cluster than any so far.
@@ -37,8 +37,9 @@ thread_local! {
 #[derive(Deserialize)]
 struct Header {
     test: Option<Origin>,
-    /// Only a trace that `seedbed test` has kept, and replays, has its share here.
-    share: Option<Share>,
+    /// Only a trace that `seedbed test` has kept, and replays, has its failure rate here.
+    #[serde(rename = "share")]
+    failure_rate: Option<FailureRate>,
 }
 
 /// Whether the cluster of a trace, `stored`, is in the running test `own`. A test program that
@@ -100,7 +101,7 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Files, String>
                 origin.name,
                 quoted_path(&path)
             )),
-            None if header.share.is_none() => {
+            None if header.failure_rate.is_none() => {
                 warn(&format!("{} is not replayed: it names no test", path.display()))
             }
             _ => {}
@@ -112,16 +113,17 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Files, String>
 
 /// Refuses the trace `saved`, from the file `path`, if `test` can't execute its plan.
 pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result<(), String> {
-    test.misfit(saved).map_or(Ok(()), |misfit| Err(refusal(path, &misfit)))
+    test.incompatibility(saved)
+        .map_or(Ok(()), |incompatibility| Err(refusal(path, &incompatibility)))
 }
 
 /// The error for the trace at `path`, which does not fit its cluster.
-pub(crate) fn refusal(path: &Path, misfit: &Misfit) -> String {
+pub(crate) fn refusal(path: &Path, incompatibility: &Incompatibility) -> String {
     format!(
         "{} does not fit the cluster: {}. If its cluster has moved within the test, change \
          `position` in the file. Otherwise find its failure again, or delete it",
         path.display(),
-        misfit.clause(FrontEnd::Builder)
+        incompatibility.clause(FrontEnd::Builder)
     )
 }
 

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead};
 
-use seedbed_programs::servers::closures::{Action, Report};
+use seedbed_programs::clusters::closures::{Action, Report};
 
 use crate::node;
 use crate::program::strings;

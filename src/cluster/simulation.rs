@@ -11,6 +11,7 @@ use seedbed_libtest::listed_tests;
 use seedbed_libtest::package::{self, Package};
 use seedbed_libtest::variables::{self, Keep};
 use seedbed_libtest::warning::warn;
+use seedbed_programs::clusters::{Commands, Origin, Test, Trace};
 use seedbed_programs::harness::campaign::{self, Campaign};
 use seedbed_programs::harness::regressions::{Keep as _, Replayed, file_name};
 use seedbed_programs::harness::report::notes_on;
@@ -20,7 +21,6 @@ use seedbed_programs::harness::store::Saved;
 use seedbed_programs::harness::summary::Summarize;
 use seedbed_programs::harness::test::Test as _;
 use seedbed_programs::harness::verdict::Verdict;
-use seedbed_programs::servers::{Commands, Origin, Test, Trace};
 use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
@@ -99,7 +99,7 @@ pub(crate) fn running_test(package: &Package, position: u32) -> Result<Origin, S
          test again",
     )?;
     let (package, target) = (package.name.clone(), package::target_name());
-    Ok(Origin { package, target, name, position, share: None })
+    Ok(Origin { package, target, name, position, failure_rate: None })
 }
 
 /// Reads the file that the variable `variable` names; `None` if that is the trace of a scenario.
@@ -237,8 +237,8 @@ impl Simulation {
     fn replay_regression(&self, path: &Path) -> Result<Option<Finding>, String> {
         let saved = Saved::read(path).ok_or_else(|| format!("{} is gone", path.display()))??;
         match self.replayer().replay(&saved)? {
-            Replayed::Passes { doubts, .. } => {
-                doubts.iter().for_each(|doubt| warn(&format!("{} {doubt}", path.display())));
+            Replayed::Passes { warnings, .. } => {
+                warnings.iter().for_each(|warning| warn(&format!("{} {warning}", path.display())));
                 Ok(None)
             }
             Replayed::Fails(trace) => Ok(Some(self.finding(
@@ -253,7 +253,9 @@ impl Simulation {
                 path.display(),
                 quoted_path(path)
             )),
-            Replayed::Misfit(misfit) => Err(regressions::refusal(path, &misfit)),
+            Replayed::Incompatibility(incompatibility) => {
+                Err(regressions::refusal(path, &incompatibility))
+            }
         }
     }
 
@@ -266,7 +268,11 @@ impl Simulation {
             let has_same_targets =
                 saved.test.settings().nemesis_targets == self.test.settings().nemesis_targets;
             if has_same_targets
-                && self.test.misfit(&saved).or_else(|| self.test.excluded_fault(&saved)).is_none()
+                && self
+                    .test
+                    .incompatibility(&saved)
+                    .or_else(|| self.test.excluded_fault(&saved))
+                    .is_none()
                 && let Replayed::Fails(trace) = self.replayer().replay(&saved)?
                 && trace.property().is_some()
             {
@@ -289,7 +295,7 @@ impl Simulation {
         let mut notes = foreign_origin(saved);
         if let Some(property) = saved.trace.property().filter(|_| trace.property().is_none()) {
             let Search { trace: found, schedules, .. } =
-                self.replayer().search(&saved.trace, saved.share)?;
+                self.replayer().search(&saved.trace, saved.failure_rate)?;
             trace = found;
             if trace.has_failed() {
                 let note = "the recorded schedule passes now, but this one does not";
@@ -330,13 +336,18 @@ impl Simulation {
             return Ok(());
         }
         regressions::check_fit(&self.test, &saved, &source)?;
-        let share = saved.share.map_or_else(|| self.replayer().share(&saved.trace), Ok)?;
+        let failure_rate =
+            saved.failure_rate.map_or_else(|| self.replayer().failure_rate(&saved.trace), Ok)?;
         let path = match regressions::is_kept(&self.package, &source) {
             true => source,
             false => regressions::folder(&self.package).join(file_name(&self.test, &saved.trace)),
         };
-        let kept = self.replayer().keep_at(&saved.trace, share, path)?;
-        warn(&format!("{} is kept for `{}`. {share}", kept.path.display(), self.origin.name));
+        let kept = self.replayer().keep_at(&saved.trace, failure_rate, path)?;
+        warn(&format!(
+            "{} is kept for `{}`. {failure_rate}",
+            kept.path.display(),
+            self.origin.name
+        ));
         Ok(())
     }
 }

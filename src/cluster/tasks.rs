@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seedbed_programs::servers::file::{self, Command, UserFault};
+use seedbed_programs::clusters::file::{self, Command, UserFault};
 
 /// How the leader is found, for [`Cluster::leader`](crate::Cluster::leader).
 #[derive(Clone, Debug)]

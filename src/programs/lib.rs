@@ -10,14 +10,14 @@
 //! | module | contents | imports |
 //! |---|---|---|
 //! | `harness` | seeds, verdicts, shrinking, files and reports, for any kind of test | |
-//! | `servers` | real servers over virtual TCP, from a cluster file | `harness` |
+//! | `clusters` | real servers over virtual TCP, from a cluster file | `harness` |
 //! | `maelstrom` | programs that exchange messages over standard input and output | `harness` |
-//! | `crash` | one command, crashed where it changes or syncs a file | `harness`, `servers` |
+//! | `crash` | one command, crashed where it changes or syncs a file | `harness`, `clusters` |
 //! | `cli` | the commands | all |
 //!
 //! The default feature `cli` adds `cli`, and `maelstrom`, whose pages need the package `seedbed`.
 //! Without it, this package depends on neither clap nor the engine, and only the feature `judge`
-//! adds the checkers of histories. `harness`, `servers` and `crash` are public only for other
+//! adds the checkers of histories. `harness`, `clusters` and `crash` are public only for other
 //! packages of seedbed.
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
@@ -25,13 +25,13 @@
 #[cfg(feature = "cli")]
 mod cli;
 #[doc(hidden)]
+pub mod clusters;
+#[doc(hidden)]
 pub mod crash;
 #[doc(hidden)]
 pub mod harness;
 #[cfg(feature = "cli")]
 mod maelstrom;
-#[doc(hidden)]
-pub mod servers;
 
 #[cfg(feature = "cli")]
 pub use cli::extension;

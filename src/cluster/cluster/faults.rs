@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use seedbed_programs::clusters::file;
 use seedbed_programs::harness::front_end::Setting;
-use seedbed_programs::servers::file;
 
 use super::Cluster;
 use crate::client::Object;

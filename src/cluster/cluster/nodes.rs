@@ -3,9 +3,9 @@
 use std::process::Termination;
 use std::time::{Duration, SystemTime};
 
-use seedbed_programs::servers::date::Date;
-use seedbed_programs::servers::file::Command;
-use seedbed_programs::servers::template::literal;
+use seedbed_programs::clusters::date::Date;
+use seedbed_programs::clusters::file::Command;
+use seedbed_programs::clusters::template::literal;
 
 use super::Cluster;
 #[cfg(feature = "tokio")]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seedbed_programs::servers::file::OnExit;
+use seedbed_programs::clusters::file::OnExit;
 
 use super::Cluster;
 use crate::client::Object;

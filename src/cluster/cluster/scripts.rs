@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::process::Termination;
 use std::sync::Arc;
 
-use seedbed_programs::servers::invariant::Invariant;
+use seedbed_programs::clusters::invariant::Invariant;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 

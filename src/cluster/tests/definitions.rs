@@ -9,9 +9,9 @@ use seedbed_cluster::{
     ClientGroup, Cluster, CrashPoint, CustomFault, Fault, FileSystem, LatencyDistribution, Leader,
     OnExit, PartitionKind, Program, Server, Target,
 };
-use seedbed_programs::servers::file::{self, File};
-use seedbed_programs::servers::options::{LIMITS, OPTIONS};
-use seedbed_programs::servers::targets::SETTINGS;
+use seedbed_programs::clusters::file::{self, File};
+use seedbed_programs::clusters::options::{LIMITS, OPTIONS};
+use seedbed_programs::clusters::targets::SETTINGS;
 use serde::de::{self, DeserializeOwned, Deserializer, Visitor};
 use toml::{Table, Value};
 

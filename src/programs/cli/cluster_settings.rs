@@ -5,12 +5,12 @@ use seedbed::cli::extension::size;
 use seedbed_support::spelling::hint;
 
 use super::options::{cpu_limit, is_given};
+use crate::clusters::cluster::Source;
+use crate::clusters::file::{self, File};
+use crate::clusters::options::{LIMITS, OPTIONS, with_current_names};
+use crate::clusters::overrides;
 use crate::harness::limits::Limits;
 use crate::harness::settings::{Nemesis, Settings, stored_name};
-use crate::servers::cluster::Source;
-use crate::servers::file::{self, File};
-use crate::servers::options::{LIMITS, OPTIONS, with_current_names};
-use crate::servers::overrides;
 
 /// The options of `test` that apply only to programs, each with the reason why a cluster refuses
 /// it.

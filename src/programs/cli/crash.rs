@@ -12,12 +12,12 @@ use serde_json::json;
 
 use super::options::cpu_limit;
 use super::{output, signals};
-use crate::crash::{Command, Fault, Options, POINTS_MAX, RECOVERIES, Test};
+use crate::clusters::file::FileSystem;
+use crate::crash::{Command, Options, POINTS_MAX, RECOVERIES, Severity, Test};
 use crate::harness::executable::refuse_foreign;
 use crate::harness::limits::Limits;
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::NO_VERDICT;
-use crate::servers::file::FileSystem;
 
 /// The characters that give a line a meaning which only a shell knows.
 const SHELL_CHARACTERS: &str = "|&;<>()$`*?[{~#\n";
@@ -132,9 +132,9 @@ impl CrashOptions {
             environment: variables.flatten().collect(),
             has_closures: false,
             harshest: match self.file_system {
-                _ if self.no_power_loss => Fault::Crash,
-                FileSystem::Journaled => Fault::PowerLoss,
-                FileSystem::Posix => Fault::PosixPowerLoss,
+                _ if self.no_power_loss => Severity::Crash,
+                FileSystem::Journaled => Severity::PowerLoss,
+                FileSystem::Posix => Severity::PosixPowerLoss,
             },
             has_one_file_system: self.one_file_system,
             has_disk_errors: self.disk_errors || !(self.no_disk_errors || self.no_power_loss),

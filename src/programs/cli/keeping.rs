@@ -75,11 +75,11 @@ impl Keeping {
     /// Adds the field `kept` to a report, if the command line has `--keep`.
     pub fn add_json(&self, report: &mut Value) {
         report["kept"] = match self {
-            Keeping::Kept(Kept { path, share, .. }) => json!({
+            Keeping::Kept(Kept { path, failure_rate, .. }) => json!({
                 "file": path.to_string_lossy(),
-                "failures": share.failures,
-                "schedules": share.schedules,
-                "is_fragile": share.is_fragile(),
+                "failures": failure_rate.failures,
+                "schedules": failure_rate.schedules,
+                "is_fragile": failure_rate.is_fragile(),
             }),
             Keeping::NotKept(reason) => json!({ "file": null, "reason": reason }),
             Keeping::Offered(_) | Keeping::Nothing => return,

@@ -10,6 +10,8 @@ use seedbed_support::output::FAILURES;
 use super::cluster_settings;
 use super::options::{TestOptions, is_given};
 use super::ownership::Claim;
+use crate::clusters::cluster::{Cluster, Source};
+use crate::clusters::{self, overrides, page};
 use crate::harness::points::SPARED_POINTS;
 use crate::harness::settings::{Nemesis, name_of};
 use crate::harness::shard::Divide;
@@ -19,8 +21,6 @@ use crate::harness::test::Trace;
 use crate::harness::text::quoted;
 use crate::maelstrom::show::diagram;
 use crate::maelstrom::{self, Mode};
-use crate::servers::cluster::{Cluster, Source};
-use crate::servers::{self, overrides, page};
 
 /// A kind of test, as the commands know it.
 pub trait Kind: Claim + Divide {
@@ -69,7 +69,7 @@ impl Kind for maelstrom::Test {
     }
 }
 
-impl Kind for servers::Test {
+impl Kind for clusters::Test {
     const NOUN: &str = "cluster";
     const HAS_STEPS: bool = false;
 
@@ -87,7 +87,7 @@ impl Kind for servers::Test {
 
     fn core(
         &self,
-        commands: &servers::Commands,
+        commands: &clusters::Commands,
         trace: &Trace<Self>,
         request: &str,
     ) -> Result<[PathBuf; 3], String> {
@@ -154,12 +154,12 @@ fn mode(options: &TestOptions) -> Result<Mode, String> {
 }
 
 /// The test of the cluster file that a command line names.
-pub fn cluster_test(options: &TestOptions, matches: &ArgMatches) -> Result<servers::Test, String> {
+pub fn cluster_test(options: &TestOptions, matches: &ArgMatches) -> Result<clusters::Test, String> {
     let [path] = &options.command()[..] else {
         return Err("a cluster file takes no arguments: `--set` changes its parameters".into());
     };
     let source = Source::read(path.as_ref(), &options.set)?;
     let settings = cluster_settings::of(&source, matches)?;
     let limits = cluster_settings::limits(&source, matches, options.limits())?;
-    servers::Test::new(Cluster::new(source, &settings)?, settings, limits)
+    clusters::Test::new(Cluster::new(source, &settings)?, settings, limits)
 }

@@ -21,7 +21,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seedbed::cli::extension::Extension;
 
 use crate::harness::text::excerpt;
-use crate::{maelstrom, servers};
+use crate::{clusters, maelstrom};
 use options::{Debugging, Permission, TestOptions};
 
 /// The commands of this package, for `seedbed::cli::main_with_extension`.
@@ -61,7 +61,7 @@ fn run(matches: &ArgMatches) -> Option<Result<u8, String>> {
         ("test", matches) => run_test(matches),
         ("crash", matches) => crash::run(&parsed(matches)),
         ("new", matches) => new::run(matches)?,
-        ("merge", matches) => merge::run::<servers::Test>(&parsed(matches))
+        ("merge", matches) => merge::run::<clusters::Test>(&parsed(matches))
             .or_else(|| merge::run::<maelstrom::Test>(&parsed(matches)))?,
         (name, matches) => traces::run(name, matches)?,
     };

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use seedbed_support::corpus::default_corpus;
 
-use crate::harness::regressions::{Keep, Misfit};
+use crate::harness::regressions::{Incompatibility, Keep};
 use crate::harness::settings::{Settings, name_of};
 use crate::harness::test::Test;
-use crate::{maelstrom, servers};
+use crate::{clusters, maelstrom};
 
 /// Whose a regression trace is.
 pub enum Owner {
@@ -28,8 +28,8 @@ pub trait Claim: Keep {
     /// Whose the trace is. If its folder `is_named` by `--regressions`, tests anywhere may use it.
     fn owner(&self, recorded: &Self, is_named: bool) -> Owner;
 
-    /// Whether the `misfit` of an own trace is due to an edit, so that no option can mend it.
-    fn is_outdated(&self, _recorded: &Self, _misfit: &Misfit) -> bool {
+    /// Whether the `incompatibility` of an own trace is due to an edit, which no option mends.
+    fn is_outdated(&self, _recorded: &Self, _misfit: &Incompatibility) -> bool {
         false
     }
 
@@ -67,7 +67,7 @@ impl Claim for maelstrom::Test {
     }
 }
 
-impl Claim for servers::Test {
+impl Claim for clusters::Test {
     /// It is beside the cluster file, so it does not depend on the working directory.
     fn default_folder(&self) -> PathBuf {
         let (folder, here) = (self.cluster.source.folder(), std::env::current_dir());
@@ -88,11 +88,11 @@ impl Claim for servers::Test {
         }
     }
 
-    fn is_outdated(&self, recorded: &Self, misfit: &Misfit) -> bool {
+    fn is_outdated(&self, recorded: &Self, incompatibility: &Incompatibility) -> bool {
         let (new, old) = (&self.cluster, &recorded.cluster);
-        match misfit {
-            Misfit::Nodes(_) | Misfit::CustomFault { .. } => true,
-            Misfit::Calls => new.object != old.object,
+        match incompatibility {
+            Incompatibility::Nodes(_) | Incompatibility::CustomFault { .. } => true,
+            Incompatibility::Calls => new.object != old.object,
             _ => false,
         }
     }

@@ -8,7 +8,7 @@ use seedbed_support::interrupt::interrupted;
 use super::options::TestOptions;
 use super::ownership::{Claim, Owner};
 use crate::harness::front_end::FrontEnd;
-use crate::harness::regressions::{self, Doubt, Replayed, damaged};
+use crate::harness::regressions::{self, ReplayWarning, Replayed, damaged};
 use crate::harness::replays::{Entry, Outcome, Replays};
 use crate::harness::schedules::Replayer;
 use crate::harness::store::Saved;
@@ -101,43 +101,51 @@ impl Folder {
         } else if !test.is_deterministic() {
             return Ok(Outcome::Skipped("the test runs in real time".to_owned()));
         }
-        let misfit = test.misfit(saved).or_else(|| test.excluded_fault(saved));
-        Ok(match misfit.map_or_else(|| replayer.replay(saved), |it| Ok(Replayed::Misfit(it)))? {
-            Replayed::Passes { schedules, mut doubts } => {
-                let own = test.conditions();
-                let lacking = recorded.conditions().into_iter().filter(|it| !own.contains(it));
-                doubts.extend(lacking.map(Doubt::OtherSetting));
-                let mut warnings = Vec::from_iter(doubts.iter().map(Doubt::to_string));
-                if let Owner::Gone(name) = owner {
-                    warnings.push(format!(
+        let incompatibility = test.incompatibility(saved).or_else(|| test.excluded_fault(saved));
+        Ok(
+            match incompatibility
+                .map_or_else(|| replayer.replay(saved), |it| Ok(Replayed::Incompatibility(it)))?
+            {
+                Replayed::Passes { schedules, warnings: mut typed } => {
+                    let own = test.conditions();
+                    let lacking = recorded.conditions().into_iter().filter(|it| !own.contains(it));
+                    typed.extend(lacking.map(ReplayWarning::OtherSetting));
+                    let mut warnings = Vec::from_iter(typed.iter().map(ReplayWarning::to_string));
+                    if let Owner::Gone(name) = owner {
+                        warnings.push(format!(
                         "was kept for {name}, which is gone. If that was renamed, change `path` in \
                          the trace"
                     ));
-                }
-                Outcome::Passes { schedules: schedules + 1, warnings }
-            }
-            Replayed::Fails(trace) => {
-                let verdict = trace.verdict.clone();
-                if verdict.violation().is_some() {
-                    violation.get_or_insert(*trace);
-                }
-                Outcome::Fails(verdict)
-            }
-            Replayed::TestsNothing => {
-                Outcome::Fails(Verdict::vacuous(Skip::NoRequestSucceeds, TESTS_NOTHING))
-            }
-            Replayed::Misfit(misfit) => {
-                let reason = misfit.clause(FrontEnd::CommandLine);
-                match owner {
-                    Owner::Gone(name) => Outcome::Skipped(format!("{name} is gone, and {reason}")),
-                    _ if test.is_outdated(recorded, &misfit) => {
-                        let advice = "Find its failure again, or delete it";
-                        let path = path.display();
-                        return Err(format!("{path} does not fit the cluster: {reason}. {advice}"));
                     }
-                    _ => Outcome::Skipped(reason),
+                    Outcome::Passes { schedules: schedules + 1, warnings }
                 }
-            }
-        })
+                Replayed::Fails(trace) => {
+                    let verdict = trace.verdict.clone();
+                    if verdict.violation().is_some() {
+                        violation.get_or_insert(*trace);
+                    }
+                    Outcome::Fails(verdict)
+                }
+                Replayed::TestsNothing => {
+                    Outcome::Fails(Verdict::vacuous(Skip::NoRequestSucceeds, TESTS_NOTHING))
+                }
+                Replayed::Incompatibility(incompatibility) => {
+                    let reason = incompatibility.clause(FrontEnd::CommandLine);
+                    match owner {
+                        Owner::Gone(name) => {
+                            Outcome::Skipped(format!("{name} is gone, and {reason}"))
+                        }
+                        _ if test.is_outdated(recorded, &incompatibility) => {
+                            let advice = "Find its failure again, or delete it";
+                            let path = path.display();
+                            return Err(format!(
+                                "{path} does not fit the cluster: {reason}. {advice}"
+                            ));
+                        }
+                        _ => Outcome::Skipped(reason),
+                    }
+                }
+            },
+        )
     }
 }

@@ -18,7 +18,7 @@ use crate::harness::shrink::{self, Budget};
 use crate::harness::store::{Saved, write};
 use crate::harness::test::Trace;
 use crate::harness::verdict::NO_VERDICT;
-use crate::{maelstrom, servers};
+use crate::{clusters, maelstrom};
 
 /// The ids of the options of `replay`, `shrink`, `export` and `explore` that apply only to
 /// scenarios.
@@ -75,7 +75,7 @@ pub fn run(name: &str, matches: &ArgMatches) -> Option<Result<u8, String>> {
         let message = format!("a command needs a trace of `test`, and `{path}` is none");
         permission.is_given().then_some(Err(message))
     };
-    run_as::<servers::Test>(&command, matches)
+    run_as::<clusters::Test>(&command, matches)
         .or_else(|| run_as::<maelstrom::Test>(&command, matches))
         .or_else(refusal)
 }

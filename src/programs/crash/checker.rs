@@ -82,7 +82,7 @@ impl<'a> Checker<'a> {
         let devices = Devices { outside: Some(outside.clone()), ..Devices::default() };
         let machine = || Machine::new((test, supervisor_failure), self.tracer, root);
         match method {
-            Method::Skip => Ok(Ending::success(Role::Check.patience())),
+            Method::Skip => Ok(Ending::success(Role::Check.run_limit())),
             Method::Record(inputs) => {
                 machine()?.run_recorded_check(inputs, &mut self.zygotes, devices)
             }

@@ -18,7 +18,7 @@ use super::report::{EarlyEnd, Report, SHOWN_MAX};
 use super::run::{Program, Recording, Workload, uncopied};
 use super::search::Search;
 use super::states::{State, States};
-use super::{Fault, Options, Test, folder, saved};
+use super::{Options, Severity, Test, folder, saved};
 use crate::harness::one_shot::GO_ON;
 use crate::harness::scratch;
 use crate::harness::verdict::{Verdict, Violation};
@@ -35,7 +35,7 @@ fn record(
 ) -> Result<Recording, String> {
     let points_max = workload.test.points_max;
     let recording = supervised(|tracer| {
-        workload.run(tracer, (Program::Command(None), Fault::Crash), &mut |moment| {
+        workload.run(tracer, (Program::Command(None), Severity::Crash), &mut |moment| {
             if moment.call.is_none() {
                 moment.write(&moment.disk.crash_image(), end)?;
             } else if moment.calls.len() == points_max {

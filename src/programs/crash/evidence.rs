@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use seedbed_supervisor::disk::{Uncovered, copy_directory, digest_of_directory, set_modified};
 use seedbed_support::small::SmallSet;
 
-use super::Fault;
+use super::Severity;
 use super::calls::Call;
 use super::checker::{Checker, Checks};
 use super::machine::{FOLDER, TMP, supervised};
@@ -95,7 +95,7 @@ impl Controls<'_> {
         let checked = workload.new_root();
         let program = Program::Recovery { state: self.end, promises: &recording.promises.lines };
         let run = supervised(|tracer| {
-            workload.run(tracer, (program, Fault::Crash), &mut |moment| match moment.call {
+            workload.run(tracer, (program, Severity::Crash), &mut |moment| match moment.call {
                 Some(_) => GO_ON,
                 None => moment.write(&moment.disk.crash_image(), &checked).and(GO_ON),
             })

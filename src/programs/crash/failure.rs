@@ -8,7 +8,7 @@ use seedbed_support::plural::counted;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::Fault;
+use super::Severity;
 use super::calls::Call;
 use super::run::Moment;
 use crate::harness::text::quoted;
@@ -37,7 +37,7 @@ pub type Part = (&'static str, Vec<String>);
 /// A crash or a power loss, with what the run has done before.
 #[derive(Clone)]
 pub struct Outage {
-    pub fault: Fault,
+    pub fault: Severity,
     /// The number of the point at which the fault strikes, from 1. The exit follows the last point.
     point: usize,
     /// The call before which the fault strikes; `None` if the run has ended.
@@ -62,7 +62,7 @@ fn last_lines(lines: Vec<String>, most: usize) -> Vec<String> {
 
 impl Outage {
     /// The `fault` that leaves `image` at `moment`.
-    pub fn new(fault: Fault, moment: &Moment<'_>, image: &Image) -> Outage {
+    pub fn new(fault: Severity, moment: &Moment<'_>, image: &Image) -> Outage {
         // One call may be several operations of the disk.
         let mut by_origin = BTreeMap::new();
         for operation in &image.lost {
@@ -117,16 +117,16 @@ impl Outage {
     /// The errors, the fault and the losses of a run of `program`, with at most `most` losses.
     pub fn parts(&self, program: &str, most: usize) -> [Part; 3] {
         let errors = Vec::from_iter(self.failed_calls().map(Call::to_string));
-        let kind = if self.fault == Fault::Crash { "a crash" } else { "a power loss" };
+        let kind = if self.fault == Severity::Crash { "a crash" } else { "a power loss" };
         let fault = match (&self.call, self.ending.as_deref().unwrap_or("exits")) {
-            _ if self.fault == Fault::Crash && !self.lost.is_empty() => {
+            _ if self.fault == Severity::Crash && !self.lost.is_empty() => {
                 format!("a crash during call {}", self.point - 1)
             }
             (Some(call), _) => format!("{kind} before {call}"),
-            (None, ends) if self.fault == Fault::Crash && !errors.is_empty() => {
+            (None, ends) if self.fault == Severity::Crash && !errors.is_empty() => {
                 format!("only the disk error, and then the {program} {ends}")
             }
-            (None, ends) if self.fault == Fault::Crash => format!("none: the {program} {ends}"),
+            (None, ends) if self.fault == Severity::Crash => format!("none: the {program} {ends}"),
             (None, ends) => format!("{kind} after the {program} {ends}"),
         };
         let lost = self.lost.iter().map(|operation| self.words_for(operation)).collect();
@@ -141,7 +141,7 @@ impl Outage {
             "call": self.call,
             "calls_before": self.last_calls(CALLS_IN_JSON),
             "failed_calls": Vec::from_iter(self.failed_calls()),
-            "loses_power": self.fault != Fault::Crash,
+            "loses_power": self.fault != Severity::Crash,
             "lost": Vec::from_iter(self.lost.iter().map(LostOperation::to_string)),
             "lost_calls": Vec::from_iter(self.calls.iter().filter_map(lost_call)),
         })
@@ -172,7 +172,7 @@ pub struct Failure {
 impl Failure {
     /// The kind of fault that the failure needs, and what the check does.
     pub fn headline(&self) -> String {
-        let loses_power = self.recovery.as_ref().unwrap_or(&self.outage).fault != Fault::Crash;
+        let loses_power = self.recovery.as_ref().unwrap_or(&self.outage).fault != Severity::Crash;
         let when = match self.cause {
             Cause::Crash => "after a crash",
             Cause::PowerLoss => "only after a power loss",

@@ -16,7 +16,7 @@ use super::failure::Cause;
 use super::machine::supervised;
 use super::report::{EarlyEnd, SHOWN_MAX};
 use super::states::{State, StateId, States};
-use super::{Fault, Options};
+use super::{Options, Severity};
 use crate::harness::one_shot::{Ending, Flow, GO_ON};
 use crate::harness::points::without_numbers;
 use crate::harness::scratch;
@@ -54,7 +54,7 @@ pub struct Findings {
 }
 
 /// The order in which states are preferred as examples.
-fn rank(state: &State) -> ((Cause, Fault, Fault), usize, StateId) {
+fn rank(state: &State) -> ((Cause, Severity, Severity), usize, StateId) {
     let lost = state.recovery.iter().chain([&state.outage]).map(|outage| outage.lost.len());
     (state.id.harshness(), lost.sum(), state.id)
 }

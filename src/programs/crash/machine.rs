@@ -13,10 +13,10 @@ use seedbed_supervisor::{Failure, Launch, Output, Rules};
 use seedbed_support::digest::digest_of;
 
 use super::Test;
-use crate::harness::one_shot::{Ending, Flow, GO_ON, Patience, run_to_exit};
+use crate::clusters::closures::Report;
+use crate::clusters::cluster::OWN_FOLDER;
+use crate::harness::one_shot::{Ending, Flow, GO_ON, RunLimit, run_to_exit};
 use crate::harness::scratch::set_mode;
-use crate::servers::closures::Report;
-use crate::servers::cluster::OWN_FOLDER;
 
 /// The name of the test's folder within that of a machine.
 pub const FOLDER: &str = "node";
@@ -37,7 +37,7 @@ pub enum Role {
 
 impl Role {
     /// The nanoseconds by which the wall clock is later than that of the command. No run may see
-    /// the clock go back, so each starts after the patience of the one before. A fixed start lets
+    /// the clock go back, so each starts after the run limit of the one before. A fixed start lets
     /// checks be cloned and skipped, and makes a saved state enough to repeat one.
     fn clock_offset(self) -> i64 {
         let minutes = match self {
@@ -50,10 +50,10 @@ impl Role {
     }
 
     /// A check that polls for ever should be given up within seconds.
-    pub fn patience(self) -> Patience {
+    pub fn run_limit(self) -> RunLimit {
         match self {
-            Role::Setup | Role::Command => Patience { seconds: 3_600, steps: 200_000 },
-            Role::Check | Role::Recovery => Patience { seconds: 120, steps: 20_000 },
+            Role::Setup | Role::Command => RunLimit { seconds: 3_600, steps: 200_000 },
+            Role::Check | Role::Recovery => RunLimit { seconds: 120, steps: 20_000 },
         }
     }
 }
@@ -191,22 +191,23 @@ impl<'a> Machine<'a> {
         };
         let mut process = match spawn(&launch, devices) {
             Ok(process) => process,
-            Err(error) => return Ending::of_start(error, role.patience()).map_err(cannot_start),
+            Err(error) => return Ending::of_start(error, role.run_limit()).map_err(cannot_start),
         };
         process.set_clock_offset(role.clock_offset());
         let mut has_panicked = false;
-        let mut ending = run_to_exit((&mut process, &interface), role.patience(), &mut |output| {
-            if self.test.has_closures {
-                for line in std::mem::take(&mut output.stdout) {
-                    match serde_json::from_str(&line) {
-                        Ok(Report::Promise(text)) => output.stdout.push(text),
-                        Ok(Report::Panic(_)) => has_panicked = true,
-                        _ => {}
+        let mut ending =
+            run_to_exit((&mut process, &interface), role.run_limit(), &mut |output| {
+                if self.test.has_closures {
+                    for line in std::mem::take(&mut output.stdout) {
+                        match serde_json::from_str(&line) {
+                            Ok(Report::Promise(text)) => output.stdout.push(text),
+                            Ok(Report::Panic(_)) => has_panicked = true,
+                            _ => {}
+                        }
                     }
                 }
-            }
-            observe(output)
-        })?;
+                observe(output)
+            })?;
         ending.has_panicked = has_panicked;
         Ok(ending)
     }

@@ -60,10 +60,10 @@ pub const POINTS_MAX: usize = 1_000;
 /// The number of states whose recovery is crashed, unless the user gives another one.
 pub const RECOVERIES: usize = 25;
 
-/// A kind of fault. Each kind can leave all that the earlier ones can.
+/// How severe a fault is. Each severity can leave all that the earlier ones can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fault {
+pub enum Severity {
     /// The processes are killed, and each finished write survives. A long one may be cut short.
     Crash,
     /// The power is lost, on a file system that keeps names in their order but not data, like ext4.
@@ -94,7 +94,7 @@ pub struct Test {
     /// Whether the commands run closures of `seedbed-cluster`, which write `closures::Report`s.
     pub has_closures: bool,
     /// The harshest kind of fault that is tried.
-    pub harshest: Fault,
+    pub harshest: Severity,
     /// Whether `/tmp` is on the file system of the folder, and not on one of its own.
     pub has_one_file_system: bool,
     /// Whether each write and sync of the command fails in a run of its own.

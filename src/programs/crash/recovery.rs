@@ -10,7 +10,7 @@ use seedbed_supervisor::local::Tracer;
 use seedbed_support::small::SmallSet;
 
 use super::states::{Position, Series, States};
-use super::{Fault, calls};
+use super::{Severity, calls};
 use crate::harness::one_shot::GO_ON;
 use crate::harness::random::Random;
 use crate::harness::scratch;
@@ -36,7 +36,9 @@ pub fn sample(
         if observed.contains(&position) {
             let state = states.write(candidate)?;
             let run =
-                states.workload.run(tracer, (state.as_recovery(), Fault::Crash), &mut |_| GO_ON)?;
+                states
+                    .workload
+                    .run(tracer, (state.as_recovery(), Severity::Crash), &mut |_| GO_ON)?;
             scratch::remove(&state.root);
             if run.ending.is_success() && run.excess.is_none() && !run.calls.is_empty() {
                 let kind = SmallSet::from_iter(calls::keys(&run.calls));

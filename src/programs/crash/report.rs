@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::failure::Failure;
-use super::{Fault, Test};
+use super::{Severity, Test};
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::Verdict;
 
@@ -82,7 +82,7 @@ pub struct Report {
     pub name: String,
     pub verdict: Verdict,
     /// The harshest kind of fault that was tried.
-    pub harshest: Fault,
+    pub harshest: Severity,
     pub has_disk_errors: bool,
     /// The number of the command's points.
     pub points: usize,
@@ -161,14 +161,16 @@ impl Report {
             None => self.has_disk_errors.then(|| "disk errors".to_owned()),
         };
         let tried = match (self.harshest, errors) {
-            (Fault::Crash, None) => "only crashes".to_owned(),
-            (Fault::Crash, Some(errors)) => format!("crashes and {errors}"),
-            (Fault::PowerLoss, None) => "crashes, and power losses under `journaled`".to_owned(),
-            (Fault::PowerLoss, Some(errors)) => {
+            (Severity::Crash, None) => "only crashes".to_owned(),
+            (Severity::Crash, Some(errors)) => format!("crashes and {errors}"),
+            (Severity::PowerLoss, None) => "crashes, and power losses under `journaled`".to_owned(),
+            (Severity::PowerLoss, Some(errors)) => {
                 format!("crashes, {errors}, and power losses under `journaled`")
             }
-            (Fault::PosixPowerLoss, None) => "crashes and power losses".to_owned(),
-            (Fault::PosixPowerLoss, Some(errors)) => format!("crashes, {errors} and power losses"),
+            (Severity::PosixPowerLoss, None) => "crashes and power losses".to_owned(),
+            (Severity::PosixPowerLoss, Some(errors)) => {
+                format!("crashes, {errors} and power losses")
+            }
         };
         match self.missing_switch.filter(|_| self.verdict == Verdict::Holds) {
             Some(switch) => format!("{tried}; none in the recovery without `{switch}`"),

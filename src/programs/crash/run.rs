@@ -17,7 +17,7 @@ use super::calls::{self, Call, CallLog, Injection};
 use super::folder::Size;
 use super::machine::{FOLDER, Machine, Role, SHM, SupervisorFailure, TMP, supervised};
 use super::promises::Promises;
-use super::{Fault, Test};
+use super::{Severity, Test};
 use crate::harness::one_shot::{Ending, Flow, GO_ON};
 use crate::harness::random::Random;
 use crate::harness::scratch;
@@ -97,7 +97,7 @@ pub fn uncopied(error: io::Error) -> String {
 }
 
 /// The disk of the machine in `root`. It is journaled unless the `fault` needs POSIX.
-fn disk_of(test: &Test, root: &Path, fault: Fault) -> Result<Disk, String> {
+fn disk_of(test: &Test, root: &Path, fault: Severity) -> Result<Disk, String> {
     let with_tmp =
         if test.has_one_file_system { Disk::with_directory } else { Disk::with_separate_tmp };
     let disk = Disk::new(&root.join(FOLDER)).and_then(|it| with_tmp(it, &root.join(TMP)));
@@ -105,7 +105,7 @@ fn disk_of(test: &Test, root: &Path, fault: Fault) -> Result<Disk, String> {
     let disk = disk.with_total_sync_failures();
     // What is beside the folder is in memory, such as `/dev/shm`.
     let disk = disk.with_files_in_memory(|path| path.starts_with(".."));
-    Ok(if fault == Fault::PosixPowerLoss { disk } else { disk.with_journaled_names() })
+    Ok(if fault == Severity::PosixPowerLoss { disk } else { disk.with_journaled_names() })
 }
 
 fn excess_of_size(root: &Path) -> Option<String> {
@@ -147,7 +147,7 @@ impl Workload<'_> {
         if self.test.has_closures || self.is_line_buffered {
             return Ok(None);
         }
-        let program = (Program::LineBuffered, Fault::Crash);
+        let program = (Program::LineBuffered, Severity::Crash);
         let flushed = supervised(|tracer| self.run(tracer, program, &mut |_| GO_ON))?;
         // A program may behave otherwise at a terminal.
         let is_same =
@@ -159,7 +159,7 @@ impl Workload<'_> {
     pub fn run(
         &self,
         tracer: &Tracer,
-        (program, fault): (Program<'_>, Fault),
+        (program, fault): (Program<'_>, Severity),
         visit: &mut dyn FnMut(Moment<'_>) -> Flow,
     ) -> Result<Recording, String> {
         let (role, start, given, injection) = match program {

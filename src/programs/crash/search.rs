@@ -13,7 +13,7 @@ use super::findings::Collector;
 use super::report::Coverage;
 use super::run::{Recording, uncopied};
 use super::states::{Candidate, Position, RECOVERY_POINTS_MAX, Series};
-use super::{Fault, recovery};
+use super::{Severity, recovery};
 use crate::harness::one_shot::{Flow, GO_ON};
 use crate::harness::scratch;
 
@@ -27,7 +27,7 @@ pub struct Search {
     /// The keys with the signatures of images, which are comparable only for runs with equal calls.
     signatures: BTreeSet<(Series, Key)>,
     /// The harshness of the mildest state with each key.
-    mildest: BTreeMap<Key, (Cause, Fault, Fault)>,
+    mildest: BTreeMap<Key, (Cause, Severity, Severity)>,
     /// The keys of plain crashes, each with a digest of the times of its files.
     times: BTreeSet<(Key, u64)>,
     /// The distinct states of the plain series.
@@ -84,7 +84,7 @@ impl Search {
                 self.coverage.tried_recovery_points += run.calls.len().min(RECOVERY_POINTS_MAX);
             }
         }
-        if test.harshest == Fault::PosixPowerLoss {
+        if test.harshest == Severity::PosixPowerLoss {
             let progress = count("points under `posix`", states.moments.len());
             self.run_at_points(collector, Series::Posix, progress)?;
         }
@@ -99,7 +99,7 @@ impl Search {
         progress: Progress,
     ) -> Result<(), String> {
         let run = self.run_series(collector, series, Some(&progress))?;
-        let loses_power = collector.states.workload.test.harshest != Fault::Crash;
+        let loses_power = collector.states.workload.test.harshest != Severity::Crash;
         self.has_overflowed |= loses_power && run.is_some_and(|run| run.has_overflowed);
         Ok(())
     }

@@ -9,7 +9,7 @@ use seedbed_supervisor::local::Tracer;
 use seedbed_supervisor::point::{CallKind, DiskError};
 use seedbed_support::digest::digest_of;
 
-use super::Fault;
+use super::Severity;
 use super::calls::{self, Injection};
 use super::failure::{Cause, Outage};
 use super::run::{Moment, Program, Recording, Workload};
@@ -28,7 +28,7 @@ pub const RECOVERY_POINTS_MAX: usize = 50;
 /// The place of a state in its series.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    pub fault: Fault,
+    pub fault: Severity,
     /// The index of the state's moment.
     pub moment: usize,
     /// The position of the state's image among those of its moment and its fault.
@@ -57,10 +57,10 @@ pub struct StateId {
 
 impl StateId {
     /// How harsh the faults of the state are: their cause, and then the kind of each.
-    pub fn harshness(self) -> (Cause, Fault, Fault) {
+    pub fn harshness(self) -> (Cause, Severity, Severity) {
         let last = self.position.fault;
         match self.series {
-            Series::Plain if last == Fault::Crash => (Cause::Crash, last, last),
+            Series::Plain if last == Severity::Crash => (Cause::Crash, last, last),
             Series::Plain => (Cause::PowerLoss, last, last),
             Series::DiskError(_) => (Cause::DiskError, last, last),
             Series::Recovery(first) => (Cause::RecoveryCrash, last, first.fault),
@@ -101,7 +101,7 @@ impl State {
 type Visit<'a> = &'a mut dyn FnMut(&Candidate<'_>) -> Flow;
 
 /// A function that gets the images of one fault at one moment, and the number of the first.
-type Offer<'a> = &'a mut dyn FnMut(Moment<'_>, Fault, usize, &[Image]) -> Flow;
+type Offer<'a> = &'a mut dyn FnMut(Moment<'_>, Severity, usize, &[Image]) -> Flow;
 
 /// The states of a test whose command has run once.
 pub struct States<'a> {
@@ -114,8 +114,8 @@ pub struct States<'a> {
 
 impl States<'_> {
     /// The harshest fault of all series but the one under `posix`.
-    fn usual_fault(&self) -> Fault {
-        self.workload.test.harshest.min(Fault::PowerLoss)
+    fn usual_fault(&self) -> Severity {
+        self.workload.test.harshest.min(Severity::PowerLoss)
     }
 
     fn seed_at(&self, moment: &Moment<'_>) -> u64 {
@@ -165,7 +165,7 @@ impl States<'_> {
             GO_ON
         };
         let fault =
-            if series == Series::Posix { Fault::PosixPowerLoss } else { self.usual_fault() };
+            if series == Series::Posix { Severity::PosixPowerLoss } else { self.usual_fault() };
         if let Series::DiskError(injection) = series {
             self.after_error(tracer, injection, offer)
         } else if let Some(state) = &first {
@@ -186,7 +186,7 @@ impl States<'_> {
     fn at_moments(
         &self,
         tracer: &Tracer,
-        (program, fault): (Program<'_>, Fault),
+        (program, fault): (Program<'_>, Severity),
         (expected, moments): (Option<&Recording>, &BTreeSet<usize>),
         offer: Offer<'_>,
     ) -> Result<Recording, String> {
@@ -205,14 +205,14 @@ impl States<'_> {
             } else if !moments.contains(&index) {
                 return GO_ON;
             }
-            let mut flow = offer(moment, Fault::Crash, 0, &[disk.crash_image()])?;
+            let mut flow = offer(moment, Severity::Crash, 0, &[disk.crash_image()])?;
             if flow.is_continue() && now.0 > earlier_operations {
                 // A kill within the last call precedes the promises after that call.
                 let within = Moment { promises: &moment.promises[..earlier_promises], ..moment };
-                flow = offer(within, Fault::Crash, 1, &disk.images_of_cut_write())?;
+                flow = offer(within, Severity::Crash, 1, &disk.images_of_cut_write())?;
             }
             latest.0 = disk.operations();
-            if flow.is_continue() && fault != Fault::Crash {
+            if flow.is_continue() && fault != Severity::Crash {
                 flow = offer(moment, fault, 0, &disk.images_to_try(self.seed_at(&moment)))?;
             }
             Ok(flow)
@@ -243,8 +243,8 @@ impl States<'_> {
             if !loses_power && points_after > POINTS_AFTER_ERROR {
                 return GO_ON;
             }
-            let flow = offer(moment, Fault::Crash, 0, &[moment.disk.crash_image()])?;
-            if flow.is_break() || !loses_power || fault == Fault::Crash {
+            let flow = offer(moment, Severity::Crash, 0, &[moment.disk.crash_image()])?;
+            if flow.is_break() || !loses_power || fault == Severity::Crash {
                 return Ok(flow);
             }
             offer(moment, fault, 0, &moment.disk.few_images(self.seed_at(&moment)))

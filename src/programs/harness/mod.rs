@@ -30,7 +30,7 @@
 //! | `verdict`, `outside`, `judges`, `stacks`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
-//! | `local_paths`, `share`, `store`, `replays`, `shard` | files |
+//! | `local_paths`, `failure_rate`, `store`, `replays`, `shard` | files |
 //! | `switches`, `show`, `report`, `keep_going`, `replay` | results for users |
 //! | `schedules`, `regressions` | failures that users keep |
 
@@ -39,6 +39,7 @@ pub mod campaign;
 pub mod colours;
 mod delta;
 pub mod executable;
+pub mod failure_rate;
 pub mod front_end;
 #[cfg(feature = "judge")]
 pub mod judges;
@@ -65,7 +66,6 @@ pub mod schedules;
 pub mod scratch;
 pub mod settings;
 pub mod shard;
-pub mod share;
 pub mod show;
 pub mod shrink;
 pub mod stacks;

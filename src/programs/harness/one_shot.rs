@@ -23,7 +23,7 @@ pub const GO_ON: Flow = Ok(ControlFlow::Continue(()));
 
 /// For how long a command may run.
 #[derive(Clone, Copy)]
-pub struct Patience {
+pub struct RunLimit {
     /// The most simulated seconds.
     pub seconds: u64,
     /// The most steps, of which each ends in a wait or at a point.
@@ -40,13 +40,13 @@ pub struct Ending {
     pub denied: Vec<Denied>,
     /// Whether the command is a closure that has reported a panic as its end.
     pub has_panicked: bool,
-    patience: Patience,
+    run_limit: RunLimit,
 }
 
 impl Ending {
     /// The ending of a command whose start has failed with `error`, if the supervisor is the cause.
     /// Any other error is returned.
-    pub fn of_start(error: io::Error, patience: Patience) -> io::Result<Ending> {
+    pub fn of_start(error: io::Error, run_limit: RunLimit) -> io::Result<Ending> {
         if error.kind() != io::ErrorKind::Unsupported {
             return Err(error);
         }
@@ -56,18 +56,18 @@ impl Ending {
             log: String::new(),
             denied: Vec::new(),
             has_panicked: false,
-            patience,
+            run_limit,
         })
     }
 
     /// The ending of a command that is known to succeed, and so has not run.
-    pub fn success(patience: Patience) -> Ending {
+    pub fn success(run_limit: RunLimit) -> Ending {
         Ending {
             failure: Some(Failure::Exited(0)),
             log: String::new(),
             denied: Vec::new(),
             has_panicked: false,
-            patience,
+            run_limit,
         }
     }
 
@@ -80,7 +80,7 @@ impl Ending {
         if self.has_panicked {
             return "panics".to_owned();
         }
-        let Patience { seconds, steps } = self.patience;
+        let RunLimit { seconds, steps } = self.run_limit;
         let hangs = || format!("hangs, or needs more than {seconds} simulated s or {steps} waits");
         self.failure.as_ref().map_or_else(hangs, Failure::to_string)
     }
@@ -99,16 +99,16 @@ impl Ending {
 /// The error of `observe`, or an interrupt.
 pub fn run_to_exit(
     machine: (&mut LocalProcess, &Interface),
-    patience: Patience,
+    run_limit: RunLimit,
     observe: &mut dyn FnMut(&mut Output) -> Flow,
 ) -> Result<Ending, String> {
-    run_with_coverage(machine, patience, None, observe)
+    run_with_coverage(machine, run_limit, None, observe)
 }
 
 /// Like [`run_to_exit`], but adds what the process executes to a `coverage`, if there is one.
 pub fn run_with_coverage(
     (process, interface): (&mut LocalProcess, &Interface),
-    patience: Patience,
+    run_limit: RunLimit,
     mut coverage: Option<&mut Coverage>,
     observe: &mut dyn FnMut(&mut Output) -> Flow,
 ) -> Result<Ending, String> {
@@ -129,9 +129,9 @@ pub fn run_with_coverage(
         }
         steps += 1;
         let next = output.wake.into_iter().chain(interface.next_timer()).min();
-        let is_in_time = |time: &u64| *time < patience.seconds * SECOND * NANOSECONDS;
+        let is_in_time = |time: &u64| *time < run_limit.seconds * SECOND * NANOSECONDS;
         match next.filter(is_in_time) {
-            Some(next) if goes_on && steps < patience.steps => now = now.max(next),
+            Some(next) if goes_on && steps < run_limit.steps => now = now.max(next),
             _ => {
                 let denied = output.denials.into_iter().map(|denial| denial.what).collect();
                 return Ok(Ending {
@@ -139,7 +139,7 @@ pub fn run_with_coverage(
                     log,
                     denied,
                     has_panicked: false,
-                    patience,
+                    run_limit,
                 });
             }
         }

@@ -102,7 +102,7 @@ impl<T: Show + Reschedule> Replay<T> {
             None => on_same_processor(saved, test, programs)?,
             Some(processor) => {
                 let jobs = std::thread::available_parallelism().map_or(1, usize::from);
-                let found = Replayer { test, programs, jobs }.search(old, saved.share)?;
+                let found = Replayer { test, programs, jobs }.search(old, saved.failure_rate)?;
                 let note = format!(
                     "the trace is from {processor}, so its plan is replayed under up to {} other \
                      schedules",

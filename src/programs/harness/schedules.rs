@@ -15,10 +15,10 @@ use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
 use super::aim::AimedFault;
+use super::failure_rate::{FailureRate, SCHEDULES_MAX};
 use super::plan::Plan;
 use super::preemptions::{PlannedPreemption, PreemptionPoints};
 use super::random::Random;
-use super::share::{SCHEDULES_MAX, Share};
 use super::test::{Test, Trace};
 use super::verdict::{AVAILABILITY, Skip, Verdict};
 
@@ -157,23 +157,27 @@ impl<T: Reschedule> Replayer<'_, T> {
     }
 
     /// Measures under how many other schedules the plan of `failure` violates any property.
-    pub fn share(&self, failure: &Trace<T>) -> Result<Share, String> {
-        let mut share = Share::default();
+    pub fn failure_rate(&self, failure: &Trace<T>) -> Result<FailureRate, String> {
+        let mut failure_rate = FailureRate::default();
         self.run(failure, 1..1 + MEASURED, &mut |trace| {
-            share.schedules += 1;
-            share.failures += u32::from(trace.property().is_some());
+            failure_rate.schedules += 1;
+            failure_rate.failures += u32::from(trace.property().is_some());
             ControlFlow::Continue(())
         })?;
-        if interrupted() { Err("the test is interrupted".to_owned()) } else { Ok(share) }
+        if interrupted() { Err("the test is interrupted".to_owned()) } else { Ok(failure_rate) }
     }
 
-    /// Runs the plan of `saved` under its own schedule and as many others as its `share` needs, up
-    /// to the first that fails. The plan must fit the test.
-    pub fn search(&self, saved: &Trace<T>, share: Option<Share>) -> Result<Search<T>, String> {
-        let needed = share.map_or(MEASURED, Share::needed);
+    /// Runs the plan of `saved` under its own schedule and as many others as its `failure_rate`
+    /// needs, up to the first that fails. The plan must fit the test.
+    pub fn search(
+        &self,
+        saved: &Trace<T>,
+        failure_rate: Option<FailureRate>,
+    ) -> Result<Search<T>, String> {
+        let needed = failure_rate.map_or(MEASURED, FailureRate::needed);
         let has_site = |planned: &PlannedPreemption| planned.preemption.site.is_some();
         let has_sites = T::movable_parts(&mut saved.plan.clone()).0.iter().any(has_site);
-        // The share was measured with the instructions of the trace's own processor.
+        // The rate was measured with the instructions of the trace's own processor.
         let (least, for_lost) = match saved.processor.if_foreign() {
             Some(_) => (if has_sites { SCHEDULES_MAX } else { MEASURED }, None),
             None => (0, self.schedules_for_lost_points(&saved.plan)?),

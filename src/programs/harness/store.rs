@@ -11,9 +11,9 @@ use seedbed_support::text::without_bom;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
+use super::failure_rate::FailureRate;
 use super::local_paths::with_local_paths;
 use super::preemptions::{PlannedPreemption, PreemptionPoints};
-use super::share::Share;
 use super::test::{Test, Trace};
 use super::text::excerpt;
 
@@ -66,12 +66,12 @@ pub trait Store: Test {
     type Build;
 
     /// The text of a trace's file, which has placeholders for the paths of this machine. Only a
-    /// regression trace has a `share`.
+    /// regression trace has a `failure_rate`.
     fn store(
         &self,
         programs: &Self::Programs,
         trace: &Trace<Self>,
-        share: Option<Share>,
+        failure_rate: Option<FailureRate>,
     ) -> serde_json::Result<String>;
 
     /// Rebuilds the test and the trace of a file, and checks that they fit. This runs nothing.
@@ -113,7 +113,7 @@ pub struct Saved<T: Store> {
     pub build: T::Build,
     pub trace: Trace<T>,
     /// For a regression trace, under how many other schedules it has failed when it was kept.
-    pub share: Option<Share>,
+    pub failure_rate: Option<FailureRate>,
 }
 
 impl<T: Store> Saved<T> {

@@ -7,7 +7,7 @@ use super::skip;
 use super::{Test, Trace};
 use crate::harness::aim::AimedFault;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
-use crate::harness::regressions::{Keep, Misfit};
+use crate::harness::regressions::{Incompatibility, Keep};
 use crate::harness::schedules::Reschedule;
 use crate::harness::settings::{Nemesis, name_of};
 use crate::harness::store::{Saved, Store};
@@ -60,26 +60,26 @@ impl Keep for Test {
         random.chain(plan.aims.faults.iter().map(|fault| fault.effect.kind())).collect()
     }
 
-    fn misfit(&self, saved: &Saved<Test>) -> Option<Misfit> {
+    fn incompatibility(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
         let plan = &saved.trace.plan;
         if self.settings.workload != saved.test.settings.workload {
-            Some(Misfit::Calls)
+            Some(Incompatibility::Calls)
         } else if self.settings.node_count < plan.nodes {
-            Some(Misfit::NodeCount(plan.nodes))
+            Some(Incompatibility::NodeCount(plan.nodes))
         } else {
-            Misfit::of_faults(self, saved, &plan.faults)
+            Incompatibility::of_faults(self, saved, &plan.faults)
         }
     }
 
-    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Misfit> {
+    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
         let Plan { nodes, ref faults, ref aims, .. } = saved.trace.plan;
         let settings = [&saved.test.settings, &self.settings];
         let random = Vec::from_iter(faults.iter().map(|it| (it.fault.kind(false), it.begin)));
         let mut partitions = faults.iter().filter(|it| it.fault.kind(false) == Nemesis::Partition);
         let of_shape = partitions.find_map(|planned| {
             let blocks = |from, to| Some(planned.fault.blocks(nodes, from, to));
-            Misfit::of_partition(settings, nodes, &blocks)
+            Incompatibility::of_partition(settings, nodes, &blocks)
         });
-        of_shape.or(Misfit::of_targets(settings, nodes, &random, aims))
+        of_shape.or(Incompatibility::of_targets(settings, nodes, &random, aims))
     }
 }

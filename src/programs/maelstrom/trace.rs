@@ -12,12 +12,12 @@ use super::revision::Revision;
 use super::run::Run;
 use super::workload::response::kind;
 use super::{Test, Trace};
+use crate::harness::failure_rate::FailureRate;
 use crate::harness::limits::Limits;
 use crate::harness::local_paths::without_local_paths;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::processor::Processor;
 use crate::harness::settings::{RulesMarker, Settings};
-use crate::harness::share::Share;
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::verdict::{Outcome, Verdict};
 
@@ -32,8 +32,8 @@ pub struct File<P, R> {
     /// The version of the file's format.
     program_trace_version: u32,
     /// For a regression trace, under how many other schedules it has failed when it was kept.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    share: Option<Share>,
+    #[serde(rename = "share", default, skip_serializing_if = "Option::is_none")]
+    failure_rate: Option<FailureRate>,
     command: Vec<String>,
     /// The SHA-256 of the executable and its arguments.
     digest: String,
@@ -102,11 +102,11 @@ impl Store for Test {
         &self,
         program: &Program,
         trace: &Trace,
-        share: Option<Share>,
+        failure_rate: Option<FailureRate>,
     ) -> serde_json::Result<String> {
         let json = serde_json::to_string_pretty(&File {
             program_trace_version: Self::FORMAT.version,
-            share,
+            failure_rate,
             command: self.command.clone(),
             digest: program.digest.clone(),
             memory_max: self.limits.memory_max,
@@ -127,7 +127,9 @@ impl Store for Test {
     fn load(file: Self::File) -> Result<Saved<Test>, String> {
         let revision = file.revision()?;
         let limits = Limits::stored(file.memory_max, file.cpu_max);
-        let File { command, digest, mode, from, verdict, settings, plan, run, share, .. } = file;
+        let File {
+            command, digest, mode, from, verdict, settings, plan, run, failure_rate, ..
+        } = file;
         let test = Test { revision, ..Test::new(command, settings, limits, mode)? };
         let trace = Trace { processor: file.processor, ..Trace::stored(from, verdict, plan, run) };
         let is_valid = trace.plan.is_valid()
@@ -136,7 +138,7 @@ impl Store for Test {
             && trace.core().iter().all(|call| *call < trace.run.calls.len());
         let invalid = "the trace is damaged: a node, call, step or time in it is out of range";
         if is_valid {
-            Ok(Saved { test, build: digest, trace, share })
+            Ok(Saved { test, build: digest, trace, failure_rate })
         } else {
             Err(invalid.to_owned())
         }

@@ -1,6 +1,8 @@
 //! What programs and clusters have in common, and the harness without the command line.
 
 use libtest_mimic::Trial;
+use seedbed_programs::clusters;
+use seedbed_programs::clusters::cluster::{Cluster, Source};
 use seedbed_programs::harness::campaign;
 use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::replay::Replay;
@@ -9,8 +11,6 @@ use seedbed_programs::harness::settings::{Nemesis, Settings};
 use seedbed_programs::harness::shrink::{Budget, Measure};
 use seedbed_programs::harness::store::Saved;
 use seedbed_programs::harness::test::Test;
-use seedbed_programs::servers;
-use seedbed_programs::servers::cluster::{Cluster, Source};
 use seedbed_support::progress::Progress;
 use serde_json::Value;
 
@@ -44,7 +44,7 @@ fn a_cluster_is_tested_and_replayed_without_the_command_line() {
     let test_with = |setting: &str| {
         let source = Source::read(&folder.path("c.toml"), &[setting.to_owned()]).unwrap();
         let cluster = Cluster::new(source, &settings).unwrap();
-        servers::Test::new(cluster, settings.clone(), Limits::default()).unwrap()
+        clusters::Test::new(cluster, settings.clone(), Limits::default()).unwrap()
     };
     let (broken, progress) = (test_with("syncs=no"), &Progress::hidden());
     let programs = broken.find_programs().unwrap();
@@ -56,7 +56,7 @@ fn a_cluster_is_tested_and_replayed_without_the_command_line() {
     assert!(report.text(false).listing.iter().any(|line| line.contains("s1 loses power")));
     report.save(Some(&folder.path("bug.json")), None).unwrap();
 
-    let saved = Saved::<servers::Test>::read(&folder.path("bug.json")).unwrap().unwrap();
+    let saved = Saved::<clusters::Test>::read(&folder.path("bug.json")).unwrap().unwrap();
     let again = Replay::of(&saved, &broken, &programs).unwrap();
     assert_eq!((again.status, again.notes), (0, Vec::new()));
     let fixed = test_with("syncs=yes");

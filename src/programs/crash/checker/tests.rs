@@ -11,7 +11,7 @@ use tempfile::NamedTempFile;
 use super::shortcuts::SAMPLE_ONE_IN;
 use super::{Checked, Checker, Checks};
 use crate::crash::machine::{FOLDER, SupervisorFailure, TMP};
-use crate::crash::{Command, Fault, Test};
+use crate::crash::{Command, Severity, Test};
 use crate::harness::limits::Limits;
 use crate::harness::processor::Processor;
 use crate::harness::scratch;
@@ -27,7 +27,7 @@ fn with_checker(script: &str, uncovered: &[PathBuf], work: &(dyn Fn(&mut Checker
         check: Command { words, ..Command::default() },
         environment: BTreeMap::new(),
         has_closures: false,
-        harshest: Fault::Crash,
+        harshest: Severity::Crash,
         has_one_file_system: false,
         has_disk_errors: false,
         recoveries: 0,

@@ -1,0 +1,142 @@
+//! The regression traces of a cluster: whether one fits, and whether its replay has tested enough.
+
+use super::cluster::Cluster;
+use super::faults::{Fault, LeaderFault, sites};
+use super::host::Commands;
+use super::plan::{Plan, PlannedCall};
+use super::targets::Link;
+use super::workload::Workload;
+use super::{Test, Trace};
+use crate::harness::aim::AimedFault;
+use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
+use crate::harness::regressions::{Incompatibility, Keep};
+use crate::harness::schedules::Reschedule;
+use crate::harness::settings::Nemesis;
+use crate::harness::store::Saved;
+use crate::harness::verdict::Verdict;
+
+impl Reschedule for Test {
+    fn movable_parts(plan: &mut Plan) -> (&mut [PlannedPreemption], &mut [AimedFault]) {
+        (&mut plan.preemptions, &mut plan.aims.faults)
+    }
+
+    fn reseeded(plan: &Plan, seed: u64) -> Plan {
+        Plan { seed, is_cut: false, ..plan.clone() }
+    }
+
+    fn points_for<'a>(
+        &self,
+        commands: &'a Commands,
+        plan: &Plan,
+        node: usize,
+    ) -> Result<Option<&'a PreemptionPoints>, String> {
+        Ok(self.covered_for(commands, plan)?.points.get(&self.cluster.nodes[node].group))
+    }
+
+    /// A call must have succeeded, and after faults a final one. A plan without calls needs none.
+    /// An invariant needs a published value, and no client may have given up too early.
+    fn has_evidence(&self, Trace { plan, run, verdict, .. }: &Trace) -> bool {
+        let lacks_value = !self.invariants.is_empty() && run.publications().next().is_none();
+        if lacks_value || run.impatient.is_some() {
+            return false;
+        } else if self.cluster.has_own_histories() && *verdict == Verdict::Holds {
+            // Such clients need not mark any call as final.
+            return true;
+        }
+        let has_faults = plan.kinds_of_faults().next().is_some();
+        let needs_final = has_faults && !self.cluster.may_stay_unavailable;
+        let mut successes = run.calls.iter().filter(|call| call.has_succeeded());
+        run.calls.is_empty() && !needs_final
+            || successes.any(|call| call.is_final() || !needs_final)
+    }
+}
+
+impl Keep for Test {
+    const SUBFOLDER: &str = "clusters";
+
+    fn name_in_files(&self) -> String {
+        self.cluster.source.name()
+    }
+
+    fn target(&self) -> Option<&str> {
+        self.origin.as_ref().map(|origin| origin.target.as_str())
+    }
+
+    fn kinds_of_faults(plan: &Plan) -> Vec<Nemesis> {
+        plan.kinds_of_faults().collect()
+    }
+
+    fn incompatibility(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+        let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
+        let names =
+            |cluster: &Cluster| Vec::from_iter(cluster.nodes.iter().map(|it| it.name.clone()));
+        let of_nodes = plan.faults.iter().filter(|planned| planned.fault.links().is_none());
+        let endless = of_nodes.clone().filter(|it| it.fault.kills() && it.end.is_none());
+        let aimed = plan.aims.faults.iter();
+        let aimed = aimed.flat_map(|fault| fault.others.iter().copied().chain([fault.node]));
+        let mut hit = of_nodes.flat_map(|planned| planned.fault.nodes()).chain(aimed);
+        let operations = self.workload.as_ref().map_or(&[][..], Workload::operations);
+        let is_chosen = |call: &PlannedCall| operations.iter().any(|it| call.request["f"] == *it);
+        if let Some(incompatibility) =
+            plan.faults.iter().find_map(|it| moved_fault(&it.fault, old, new))
+        {
+            Some(incompatibility)
+        } else if names(new) != names(old) || !plan.is_valid(new) {
+            Some(Incompatibility::Nodes(names(old)))
+        } else if new.object != old.object
+            || new.operations != old.operations && !plan.calls.iter().all(is_chosen)
+        {
+            Some(Incompatibility::Calls)
+        } else if let Some(incompatibility) = Incompatibility::of_faults(self, saved, &plan.faults)
+        {
+            Some(incompatibility)
+        } else if new.may_stay_down < old.may_stay_down.min(endless.count()) {
+            Some(Incompatibility::MayStayDown(old.may_stay_down))
+        } else {
+            let node = hit.find(|node| !new.targets.nodes.contains(node))?;
+            Some(Incompatibility::Spared(new.name_of(node).to_owned()))
+        }
+    }
+
+    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+        let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
+        let (settings, sites) = ([&saved.test.settings, &self.settings], sites(old));
+        let may_fail = |link: &Link| old.targets.may_fail(*link);
+        let mut links = plan.faults.iter().filter_map(|planned| planned.fault.links()).flatten();
+        if let Some(link) = links.find(|it| may_fail(it) && !new.targets.may_fail(**it)) {
+            return Some(Incompatibility::Spared(link.map(|node| new.name_of(node)).join("->")));
+        }
+        let link_between = |from: usize, to: usize| {
+            let link_from = |one: &usize| sites[to].iter().map(|it| [*one, *it]).find(may_fail);
+            sites[from].iter().find_map(link_from)
+        };
+        let of_shape = plan.faults.iter().find_map(|planned| {
+            let Fault::Partition(blocked) = &planned.fault else { return None };
+            let blocks = |from, to| Some(blocked.contains(&link_between(from, to)?));
+            Incompatibility::of_partition(settings, sites.len(), &blocks)
+        });
+        // The number of servers that stay down does not depend on the targets.
+        let random = plan.faults.iter().filter(|it| it.end.is_some() || old.may_stay_down == 0);
+        let random = Vec::from_iter(random.map(|it| (it.fault.kind(), it.begin)));
+        of_shape.or(Incompatibility::of_targets(
+            settings,
+            new.targets.nodes.len(),
+            &random,
+            &plan.aims,
+        ))
+    }
+}
+
+/// Refuses a `fault` of the user whose index stands for another one in the `new` cluster.
+fn moved_fault(fault: &Fault, old: &Cluster, new: &Cluster) -> Option<Incompatibility> {
+    let (Fault::Command { index, .. } | Fault::AtLeader(LeaderFault::Command(index))) = *fault
+    else {
+        return None;
+    };
+    let kept = old.tasks.faults.get(index)?;
+    let is_same =
+        new.tasks.faults.get(index).is_some_and(|it| {
+            it.name == kept.name || it.signal.is_some() && it.signal == kept.signal
+        });
+    (!is_same).then(|| Incompatibility::CustomFault { name: kept.name.clone(), index })
+}

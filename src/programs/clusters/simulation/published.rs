@@ -1,0 +1,70 @@
+//! The values that nodes publish, and the invariants over them.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use seedbed_support::small::{SmallMap, by_insertion};
+use serde_json::Value;
+
+use super::{Progress, Simulation, Stop};
+use crate::clusters::invariant::Invariant;
+use crate::clusters::run::Event;
+use crate::harness::text::excerpt;
+use crate::harness::time;
+use crate::harness::verdict::Violation;
+
+/// The latest value of each node whose process has published one.
+#[derive(Default)]
+pub struct Published {
+    values: SmallMap<usize, Value>,
+    /// Whether the values have changed since the invariants were last checked.
+    has_changed: bool,
+}
+
+impl Published {
+    /// Drops the value of a node whose process has ended.
+    pub fn remove(&mut self, node: usize) {
+        self.has_changed |= self.values.remove(&node).is_some();
+    }
+}
+
+impl Simulation<'_> {
+    pub(super) fn publish(&mut self, node: usize, value: Value) -> Progress {
+        if !self.test.invariants.is_empty() {
+            self.run.last_answer = self.run.last_answer.map(|_| self.now);
+        }
+        if self.machines[node].life.is_up() && self.published.values.get(&node) != Some(&value) {
+            self.published.values.insert(node, value.clone());
+            self.published.has_changed = true;
+            self.record(Event::Publishes { node, value });
+        }
+        self.check_invariants()
+    }
+
+    /// Checks the invariants, if the values have changed and any is left.
+    pub(super) fn check_invariants(&mut self) -> Progress {
+        let Published { values, has_changed } = &mut self.published;
+        if !std::mem::take(has_changed) || values.is_empty() {
+            return Ok(());
+        }
+        let named = by_insertion(values.iter().map(|(node, it)| (self.cluster.name_of(*node), it)));
+        for Invariant { name, holds } in &self.test.invariants {
+            let failure = match catch_unwind(AssertUnwindSafe(|| holds(&named))) {
+                Ok(Ok(true)) => continue,
+                Ok(Ok(false)) => "is false",
+                Err(_) => "panics",
+                Ok(Err(why)) => {
+                    let seed = self.plan.seed;
+                    let reason = format!("with seed {seed}, the invariant \"{name}\" {why}");
+                    return Err(Stop::Unusable(reason));
+                }
+            };
+            let reason =
+                format!("At {}, the invariant {failure} for these values:", time::shown(self.now));
+            let mut violation = Violation::irrevocable(name, reason, None);
+            let lines = named.iter().map(|(node, it)| excerpt(&format!("{node}: {it}"), 300));
+            violation.reasons.extend(lines);
+            return Err(Stop::Violated(violation));
+        }
+        Ok(())
+    }
+}
