@@ -6,9 +6,9 @@ use std::rc::Rc;
 
 use nix::libc;
 
+use super::behaviours::Behaviours;
 use super::shared::{Shared, read_word};
 use super::vdso_layout::{HASH_OFFSET, READS_MAX, TICK, Word};
-use crate::Rules;
 use crate::devices::Boot;
 use crate::time::{FOREVER, SECOND, Time};
 
@@ -64,10 +64,11 @@ fn is_cpu_time(clock: i32) -> bool {
 }
 
 impl Clock {
-    pub fn new(shared: Rc<Shared>, rules: Rules, boot: Boot) -> io::Result<Self> {
+    pub fn new(shared: Rc<Shared>, behaviours: &Behaviours, boot: Boot) -> io::Result<Self> {
         shared.set(Word::MonotonicZero, boot.time.saturating_neg());
-        shared.set(Word::TickMax, if rules == Rules::V1 { TICK } else { TICK.times(10) }.nanos());
-        if rules < Rules::V3 {
+        let tick_max = if behaviours.clock_ticks_grow { TICK.times(10) } else { TICK };
+        shared.set(Word::TickMax, tick_max.nanos());
+        if !behaviours.vdso_has_time_of_day {
             // The vDSO loses `gettimeofday` and `time`.
             shared.write_code(HASH_OFFSET, [1, 3, 2].map(u32::to_le_bytes).as_flattened())?;
         }

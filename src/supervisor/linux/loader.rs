@@ -10,6 +10,7 @@ use seccompiler::BpfProgram;
 
 use super::abi::{SockFilter, SockFprog};
 use super::arch::{self, Registers, VDSO};
+use super::behaviours::Behaviours;
 use super::descriptor_passing::Channel;
 use super::initial_stack::InitialStack;
 use super::injection::{inject, scratch, with_scratch};
@@ -20,7 +21,6 @@ use super::tracee::Tracee;
 use super::tracer_error::{TracerError, TracerResult};
 use super::vdso_layout::{CLOCK_OFFSET, CODE_SIZE, SHARED_SIZE, SHIM_OFFSET};
 use super::{layout, patches};
-use crate::Rules;
 
 /// A free address from which jumps reach an executable that is not position-independent.
 const LOW_ADDRESS: u64 = 0x10_0000;
@@ -63,7 +63,7 @@ fn install_filter(tracee: Tracee, filter: &BpfProgram, header: u64) -> nix::Resu
 pub(super) fn install_traps(
     tracee: Tracee,
     [trapped, guarded]: [Trapped; 2],
-    rules: Rules,
+    behaviours: &Behaviours,
 ) -> io::Result<()> {
     let counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
     match inject(tracee, libc::SYS_prctl, &counter) {
@@ -73,7 +73,8 @@ pub(super) fn install_traps(
     let guards = seccomp::short_filter(guarded)?;
     with_scratch(tracee, |page| install_filter(tracee, &guards, page))?;
     // This filter is left on the stack, so runs under older rules depend on its bytes.
-    let compile = if rules >= Rules::V4 { seccomp::short_filter } else { seccomp::plain_filter };
+    let compile =
+        if behaviours.has_short_filter { seccomp::short_filter } else { seccomp::plain_filter };
     let filter = compile(trapped)?;
     let header = scratch(tracee, size_of::<SockFprog>() + size_of_val(&filter[..]))?;
     Ok(install_filter(tracee, &filter, header)?)
@@ -124,20 +125,20 @@ fn redirect_vdso(tracee: Tracee, real: u64, vdso: u64) -> nix::Result<()> {
 pub(super) fn prepare_image(
     tracee: Tracee,
     shared: &Shared,
-    rules: Rules,
+    behaviours: &Behaviours,
     random: &[u8],
 ) -> nix::Result<(u64, Vec<u64>)> {
     let file = open_shared(tracee, shared)?;
     let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
     // The size decides the addresses of later mappings, on which runs depend.
-    let size = if rules == Rules::V1 { 2 * CODE_SIZE } else { SHARED_SIZE } as u64;
+    let size = if behaviours.has_shim { SHARED_SIZE } else { 2 * CODE_SIZE } as u64;
     let map = |address: u64, flags: i32| {
         let flags = (libc::MAP_SHARED | flags) as u64;
         inject(tracee, libc::SYS_mmap, &[address, size, access, flags, file, 0])
     };
     let vdso = map(0, 0)?;
     let mut shims = Vec::new();
-    if rules != Rules::V1 && arch::HAS_SHIM {
+    if behaviours.has_shim && arch::HAS_SHIM {
         shims.push(vdso);
         shims.extend(map(LOW_ADDRESS, libc::MAP_FIXED_NOREPLACE));
     }
@@ -156,7 +157,7 @@ pub(super) fn prepare_image(
     }
     stack.write(tracee)?;
     tracee.write(stack.get(libc::AT_RANDOM), random)?;
-    if rules >= Rules::V4 {
+    if behaviours.patches_instructions {
         let entry = stack.get(libc::AT_ENTRY);
         for patch in patches::of(&tracee.proc_path("exe")).iter() {
             tracee.write_code(entry.wrapping_add(patch.from_entry), &patch.trap)?;

@@ -8,6 +8,7 @@
 mod abi;
 mod affinity;
 mod arch;
+mod behaviours;
 mod breakpoints;
 mod call_stops;
 mod callers;

@@ -14,9 +14,9 @@ use nix::Result;
 use seedbed_support::small::SmallMap;
 
 use super::arch::{Flow, OPERAND_MAX, Registers, State, floating_point_state};
+use super::behaviours::Behaviours;
 use super::breakpoints::Breakpoints;
 use super::tracee::Tracee;
-use crate::Rules;
 
 /// The size in bytes of the aligned blocks in which memory is compared.
 const BLOCK: u64 = 64;
@@ -154,7 +154,7 @@ pub(super) fn probe(
     tracee: Tracee,
     breakpoints: &Breakpoints,
     reach: Reach<'_>,
-    rules: Rules,
+    behaviours: &Behaviours,
 ) -> Result<Probe> {
     let floats = || floating_point_state(tracee);
     let first = match go_round(tracee, breakpoints, reach, &[])? {
@@ -163,8 +163,13 @@ pub(super) fn probe(
         Ok(_) => return Ok(Probe::Computes),
         Err(probe) => return Ok(probe),
     };
-    let (memory, floats_before) = (Spin::of(tracee, &first.blocks), floats()?);
-    let locks = Vec::from_iter(first.atomics.into_keys().filter(|_| rules >= Rules::V5));
+    let memory = Spin::of(tracee, &first.blocks);
+    let floats_before = floats()?;
+    let locks = if behaviours.spins_wait_outside_locks {
+        Vec::from_iter(first.atomics.into_keys())
+    } else {
+        Vec::new()
+    };
     let second = match go_round(tracee, breakpoints, reach, &locks)? {
         Ok(second) if second.states == first.states => second,
         Ok(_) => return Ok(Probe::Computes),

@@ -4,8 +4,7 @@ use nix::Result;
 
 use super::Kernel;
 use super::pending::Occasion;
-use super::thread::Id;
-use crate::Rules;
+use super::thread::{Id, Thread};
 use crate::core_files::Moment;
 use crate::linux::arch::{BREAKPOINT_ADVANCE, Registers, is_at_retry};
 use crate::linux::coverage::{Coverage, Executable, Target};
@@ -33,7 +32,7 @@ impl Kernel {
         id: Id,
         repetitions: &mut Repetitions,
     ) -> Result<Option<AfterBreakpoint>> {
-        let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
+        let &mut Thread { tracee, process, .. } = self.thread(id)?;
         let registers = Registers::of(tracee)?;
         let address = registers.pc().wrapping_sub(BREAKPOINT_ADVANCE);
         if !self.process(process)?.image.breakpoints.contains(address) {
@@ -47,7 +46,9 @@ impl Kernel {
         // Whether a thread retries differs from run to run, so nothing may count such a pass.
         let is_pass = !is_at_retry(&registers, &|at, length| breakpoints.read(tracee, at, length));
         if is_pass && self.ends_slice_at(id, &registers, is_resumed)? {
-            self.thread(id)?.stopped_at = (self.rules >= Rules::V5).then_some(address);
+            if self.behaviours.recognises_resumed_passes {
+                self.thread(id)?.stopped_at = Some(address);
+            }
             return Ok(Some(AfterBreakpoint::Preempted));
         }
         let mut is_needed = self.pending.is_at(address) || self.busy_loops.is_at(address);
@@ -63,14 +64,14 @@ impl Kernel {
         }
         let may_spin = is_pass
             && is_needed
-            && self.rules >= Rules::V5
+            && self.behaviours.probes_spins_at_breakpoints
             && repetitions.are_suspicious(&registers);
         let image = &mut self.tasks.processes.get_mut(&process).ok_or(nix::Error::ESRCH)?.image;
         let breakpoints = &mut image.breakpoints;
         if !is_needed {
             breakpoints.remove(tracee, address);
             return Ok(Some(AfterBreakpoint::Runs));
-        } else if self.rules >= Rules::V5
+        } else if self.behaviours.has_displaced_stepping
             && !may_spin
             && let Some(copy) = breakpoints.copy(tracee, address)
         {

@@ -19,7 +19,7 @@ use crate::linux::arch::{self, Flow, Registers};
 use crate::linux::sites::{self, Location};
 use crate::linux::symbols::Symbols;
 use crate::time::SECOND;
-use crate::{Failure, Rules, Site, SiteKind};
+use crate::{Failure, Site, SiteKind};
 
 /// The number of single steps in which a loop is looked for.
 const PROBE_STEPS: u32 = 8_000;
@@ -151,7 +151,7 @@ impl Kernel {
     /// probe if one is due. The first probe comes early if the program might reach one of its
     /// limits.
     pub(super) fn look_at_computation(&mut self, id: Id) -> Result<()> {
-        if self.rules < Rules::V5 || !self.tasks.has_contenders() {
+        if !self.behaviours.ends_slices_in_busy_loops || !self.tasks.has_contenders() {
             return Ok(());
         }
         let state = &self.children.shared_state;

@@ -15,7 +15,6 @@ use super::path_requests::{
 };
 use super::thread::Syscall;
 use super::{Kernel, attribute_requests};
-use crate::Rules;
 use crate::disk::path_of;
 use crate::identity::Identity;
 use crate::linux::arch::libc::*;
@@ -189,15 +188,24 @@ impl Kernel {
         let descriptors = &self.tasks.processes[&call.process].descriptors;
         let descriptor = |index: usize| descriptors.get(call.arguments()[index] as i32).ok();
         let has_copies = self.copying_files().is_some();
-        let mut changes = Vec::from_iter(has_copies.then(|| alteration_of(call)).flatten());
-        match kind.filter(|_| has_use && self.rules >= Rules::V4) {
+        let mut changes = Vec::new();
+        if has_copies {
+            changes.extend(alteration_of(call));
+        }
+        if !has_use || !self.behaviours.notes_file_changes {
+            return changes;
+        }
+        match kind {
             Some(DiskCall::ByPath) => changes.extend(changes_of(call).unwrap_or_default()),
             // A synchronous write is handled again when its wait has ended.
             Some(DiskCall::Write) if call.deadline.is_none() => {
                 let file = written_file(call, descriptors);
                 file.inspect(|file| self.note_write(file));
-                let source = descriptor(0).filter(|_| call.number() == SYS_copy_file_range);
-                source.inspect(|file| self.note_read(file));
+                if let Some(source) = descriptor(0)
+                    && call.number() == SYS_copy_file_range
+                {
+                    self.note_read(&source);
+                }
             }
             Some(DiskCall::Mapping) if call.number() == SYS_mmap => {
                 let is_shared =

@@ -19,7 +19,6 @@ use super::buffers::{CHUNK, chunks};
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall};
 use super::{Kernel, real_proc};
-use crate::Rules;
 use crate::identity::Identity;
 use crate::linux::abi::Msghdr;
 use crate::output::{Capture, Stream};
@@ -287,7 +286,7 @@ impl Kernel {
         }
         // A blocking call on a stream returns only when all is sent. Control data goes with the
         // first bytes, and only Linux can send it.
-        if self.rules >= Rules::V4
+        if self.behaviours.completes_blocking_sends
             && !has_control
             && *options as i32 & !(libc::MSG_NOSIGNAL | libc::MSG_MORE) == 0
             && getsockopt(&file.fd, sockopt::SockType) == Ok(SockType::Stream)

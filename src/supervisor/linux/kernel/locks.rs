@@ -18,7 +18,6 @@ use nix::{Result, libc};
 use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall, Wait};
-use crate::Rules;
 use crate::linux::clock::Deadline;
 use crate::linux::injection::with_thread;
 use crate::linux::tracee::checked;
@@ -77,7 +76,7 @@ impl Kernel {
     /// `SIGIO` at a real time, so `F_SETOWN` does nothing.
     pub(super) fn fcntl(&mut self, call: &mut Syscall) -> Result<Action> {
         match call.arguments()[1] as i32 {
-            libc::F_SETOWN if self.rules < Rules::V4 => Ok(Action::Pass),
+            libc::F_SETOWN if !self.behaviours.ignores_setown => Ok(Action::Pass),
             libc::F_SETOWN => self.file(call).map(|_| Action::Return(0)),
             _ => self.lock(call),
         }

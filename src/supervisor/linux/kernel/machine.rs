@@ -6,7 +6,6 @@ use zerocopy::FromZeros;
 
 use super::Kernel;
 use super::thread::{Action, Id, Syscall, Thread};
-use crate::Rules;
 use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timex, Timezone, Tms};
 use crate::linux::arch::libc;
 use crate::linux::arch::{Patch, Source, Trap};
@@ -50,7 +49,8 @@ impl Kernel {
         let breakpoints = &self.process(process)?.image.breakpoints;
         let read = |address, length| breakpoints.read(tracee, address, length);
         let trap = Trap::at(tracee, signal, &read)?;
-        let Some(trap) = trap.filter(|it| self.rules >= Rules::V4 || !it.is_patch()) else {
+        let Some(trap) = trap.filter(|it| self.behaviours.patches_instructions || !it.is_patch())
+        else {
             return Ok(false);
         };
         let value = match trap.source() {
@@ -142,7 +142,7 @@ impl Kernel {
     pub(super) fn priority(&mut self, call: &mut Syscall) -> Result<Action> {
         if call.number() == libc::SYS_getpriority {
             return Ok(Action::Return((20 - self.nice).into()));
-        } else if self.rules >= Rules::V4 {
+        } else if self.behaviours.keeps_nice_value {
             self.nice = (call.arguments()[2] as i32).clamp(-20, 19);
         }
         Ok(Action::Return(0))

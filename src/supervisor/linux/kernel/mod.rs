@@ -69,6 +69,7 @@ use nix::unistd::Pid;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
+use super::behaviours::Behaviours;
 use super::clock::Clock;
 use super::coverage::Coverage;
 use super::inputs::Inputs;
@@ -85,7 +86,7 @@ use crate::network::Interface;
 use crate::point::Point;
 use crate::time::Time;
 use crate::usage::Usage;
-use crate::{Failure, Launch, Output, Rules, Switch};
+use crate::{Failure, Launch, Output, Switch};
 use busy_loops::LoopHeads;
 use denials::Denials;
 use files::Streams;
@@ -153,8 +154,8 @@ pub(super) struct Kernel {
     sockets: Option<Sockets>,
     /// The real path of the working directory in which the program was started.
     directory: PathBuf,
-    /// The revision of the rules by which threads switch and time passes.
-    rules: Rules,
+    /// The behaviours of the launch's revision of the rules.
+    behaviours: Behaviours,
     /// The number of processors that the program sees.
     processors: u8,
     /// The nice value that the program has last set.
@@ -283,15 +284,19 @@ impl Kernel {
         let (child, children) = spawn(launch)?;
         let tracee = Tracee(children.group);
         let reserved = loader::take_over(tracee)?;
+        let behaviours = Behaviours::of(launch.rules);
         let private = devices.namespace.as_ref().and_then(|it| it.private.as_deref());
-        if let Some(private) = private.filter(|it| it.follows_links && launch.rules >= Rules::V6) {
+        if let Some(private) = private
+            && private.follows_links
+            && behaviours.has_file_identity
+        {
             private.hold_only_copies(tracee, &launch.folder.canonicalize()?)?;
         }
         if inputs.is_some() {
             loader::install_marked_traps(tracee, syscalls::recorded::WATCHED.clone())?;
         }
-        let trapped = [syscalls::trapped(launch.rules, &devices), guards::trapped(reserved > 0)];
-        loader::install_traps(tracee, trapped, launch.rules)?;
+        let trapped = [syscalls::trapped(&behaviours, &devices), guards::trapped(reserved > 0)];
+        loader::install_traps(tracee, trapped, &behaviours)?;
         let mut kernel = Self::new(launch, devices, children, Streams::of(child)?)?;
         let root = kernel.tasks.root;
         kernel.tasks.threads.insert(root, Thread::new(tracee, root));
@@ -311,14 +316,15 @@ impl Kernel {
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
         let shared = Rc::new(Shared::new()?);
+        let behaviours = Behaviours::of(launch.rules);
         let kernel = Self {
             children,
             sockets: devices.interface.clone().map(Sockets::new).transpose()?,
-            jitter: devices.has_jitter.then(|| Jitter::new(launch.seed)),
-            clock: Clock::new(Rc::clone(&shared), launch.rules, devices.boot)?,
+            jitter: if devices.has_jitter { Some(Jitter::new(launch.seed)) } else { None },
+            clock: Clock::new(Rc::clone(&shared), &behaviours, devices.boot)?,
             devices,
             directory: launch.folder.canonicalize()?,
-            rules: launch.rules,
+            behaviours,
             processors: launch.processors.clamp(1, 64),
             nice: 0,
             shim: Shim::new(Rc::clone(&shared)),
@@ -329,12 +335,12 @@ impl Kernel {
             signal_files: Vec::new(),
             process_files: Vec::new(),
             arrivals: Arrivals::default(),
-            scheduler: Scheduler::new(launch.rules, entropy.next_u64()),
+            scheduler: Scheduler::new(behaviours, entropy.next_u64()),
             entropy,
             step: CurrentStep::default(),
             may_end_process: false,
             releases: 0,
-            pending: PendingPreemptions::new(launch.rules),
+            pending: PendingPreemptions::new(behaviours),
             busy_loops: LoopHeads::default(),
             first_covered: None,
             refusals: Refusals::default(),
@@ -411,7 +417,7 @@ impl Kernel {
         if let Some((borrowed, extended)) = coverage.zip(self.step.coverage.take()) {
             *borrowed = extended;
         }
-        if self.rules >= Rules::V3 && matches!(self.failure, Some(Failure::Exited(_))) {
+        if self.behaviours.exit_ends_line && matches!(self.failure, Some(Failure::Exited(_))) {
             self.streams.capture.end_line();
         }
         let wake = wake.map(Time::unsigned_nanos);
@@ -443,10 +449,12 @@ impl Kernel {
     }
 
     fn prepare_image(&mut self, process: Id, reserved: u64) -> nix::Result<()> {
-        let (tracee, mut random) = (Tracee(self.process(process)?.real), [0; 16]);
+        let tracee = Tracee(self.process(process)?.real);
+        let mut random = [0; 16];
         self.entropy.fill_bytes(&mut random);
-        let (shared, shims) = loader::prepare_image(tracee, &self.shared, self.rules, &random)
-            .of_tracer("mapping the virtual clock")?;
+        let (shared, shims) =
+            loader::prepare_image(tracee, &self.shared, &self.behaviours, &random)
+                .of_tracer("mapping the virtual clock")?;
         self.process(process)?.set_image(Image { shared, shims, reserved, ..Image::default() });
         self.devices.namespace.iter().for_each(|namespace| namespace.note_executable(tracee));
         self.record_image(tracee);

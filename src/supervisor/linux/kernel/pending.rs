@@ -1,9 +1,10 @@
 //! The preemptions that the caller has requested and that are yet to happen, and when each is due.
 
+use crate::linux::behaviours::Behaviours;
 use crate::linux::callers::Callers;
-use crate::{Preemption, Rules, Site, SiteKind};
+use crate::{Preemption, Site, SiteKind};
 
-/// The most pending preemptions before [`Rules::V5`].
+/// The most pending preemptions without `has_unlimited_preemptions`.
 const PENDING_MAX: usize = 8;
 /// The most preemptions from before the last step that stay pending beside a new one.
 const EARLIER_MAX: usize = 12;
@@ -58,7 +59,7 @@ impl Pending {
 
 /// The pending preemptions of one program, the oldest first.
 pub(super) struct PendingPreemptions {
-    rules: Rules,
+    behaviours: Behaviours,
     all: Vec<Pending>,
     /// The addresses of the preemptions that were withdrawn since `take_unused`.
     withdrawn: Vec<u64>,
@@ -69,9 +70,9 @@ pub(super) struct PendingPreemptions {
 }
 
 impl PendingPreemptions {
-    pub fn new(rules: Rules) -> Self {
+    pub fn new(behaviours: Behaviours) -> Self {
         Self {
-            rules,
+            behaviours,
             all: Vec::new(),
             withdrawn: Vec::new(),
             has_new_code: false,
@@ -80,9 +81,9 @@ impl PendingPreemptions {
     }
 
     /// Notes that code may lack its breakpoints: a `fork` has removed them, or the code was loaded
-    /// after they were set. Before [`Rules::V5`], they stay lost.
+    /// after they were set. Without `renews_breakpoints`, they stay lost.
     pub fn note_new_code(&mut self) {
-        self.has_new_code = self.rules >= Rules::V5;
+        self.has_new_code = self.behaviours.renews_breakpoints;
     }
 
     /// Notes that a library is about to be mapped. It gets its breakpoints at the next system call.
@@ -137,7 +138,7 @@ impl PendingPreemptions {
     /// Withdraws the preemptions that a new one replaces.
     pub fn make_room(&mut self) {
         self.withdraw(&mut |pending| pending.misses > EARLIER_MISSES_MAX);
-        let excess = match self.rules >= Rules::V5 {
+        let excess = match self.behaviours.has_unlimited_preemptions {
             true => self.all.iter().filter(|it| it.is_earlier).count().saturating_sub(EARLIER_MAX),
             false => usize::from(self.all.len() == PENDING_MAX),
         };
@@ -150,9 +151,12 @@ impl PendingPreemptions {
     }
 
     /// Counts `occasion` for a thread with these `callers`. Withdraws the preemptions that are due,
-    /// and returns the first of them. Before [`Rules::V5`], only the oldest one there counts it.
+    /// and returns the first of them. Without `preemptions_count_own_passes`, only the oldest one
+    /// there counts it.
     pub fn count(&mut self, occasion: Occasion, callers: &Callers) -> Option<Preemption> {
-        let (counts_all, mut is_counted, mut due) = (self.rules >= Rules::V5, false, None);
+        let counts_all = self.behaviours.preemptions_count_own_passes;
+        let mut is_counted = false;
+        let mut due = None;
         self.withdraw(&mut |pending| {
             if !pending.awaits(occasion) || std::mem::replace(&mut is_counted, !counts_all) {
                 return false;
@@ -164,7 +168,9 @@ impl PendingPreemptions {
             }
             let is_due = pending.skips_left == 0;
             pending.skips_left = pending.skips_left.saturating_sub(1);
-            due = due.take().or_else(|| is_due.then(|| pending.preemption.clone()));
+            if is_due && due.is_none() {
+                due = Some(pending.preemption.clone());
+            }
             is_due
         });
         due

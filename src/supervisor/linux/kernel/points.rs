@@ -13,7 +13,6 @@ use super::disk::{DiskCall, errno_of, extent, length_of_copy, synced_mapping, wr
 use super::path_requests::{Named, Request, followed, path, real_path, request};
 use super::thread::{Action, Syscall};
 use super::{Kernel, attribute_requests};
-use crate::Rules;
 use crate::disk::path_of;
 use crate::linux::arch::libc::*;
 use crate::namespace::TMP;
@@ -81,7 +80,7 @@ impl Kernel {
         let index = match call.number() {
             _ if call.deadline.is_some() => return None,
             SYS_write | SYS_writev | SYS_sendto | SYS_sendmsg | SYS_sendfile => 0,
-            SYS_sendmmsg if self.rules >= Rules::V5 => 0,
+            SYS_sendmmsg if self.behaviours.has_batches => 0,
             SYS_splice => 2,
             _ => return None,
         };
@@ -94,7 +93,7 @@ impl Kernel {
             Some(sockets) => file.kind() == S_IFSOCK && sockets.handle(&file).is_some(),
             None => self.streams.find(&file) == Some(Stream::Stdout),
         };
-        is_send.then_some(Point { kind: CallKind::Send, path: None, to: None })
+        if is_send { Some(Point { kind: CallKind::Send, path: None, to: None }) } else { None }
     }
 
     /// The point of a `call` that changes an attribute of a file. Only a machine with private files

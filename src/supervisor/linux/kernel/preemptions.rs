@@ -13,9 +13,10 @@ use crate::linux::callers::Callers;
 use crate::linux::sites::{self, Location};
 use crate::linux::tracee::Tracee;
 use crate::time::MICROSECOND;
-use crate::{Preemption, Rules, Site, Switch};
+use crate::{Preemption, Site, Switch};
 
-/// The most switches that a step reports. Since [`Rules::V5`], it also reports further preemptions.
+/// The most switches that a step reports. With `has_unlimited_preemptions`, it also reports further
+/// preemptions.
 const SWITCHES_MAX: usize = 100;
 
 impl Kernel {
@@ -38,7 +39,7 @@ impl Kernel {
             self.set_breakpoints_in_loops();
             self.watch_panics();
             let mut pending =
-                std::mem::replace(&mut self.pending, PendingPreemptions::new(self.rules));
+                std::mem::replace(&mut self.pending, PendingPreemptions::new(self.behaviours));
             pending.renew(&mut |site| self.set_breakpoints_at(site));
             self.pending = pending;
         }
@@ -56,17 +57,21 @@ impl Kernel {
         if !self.tasks.has_shared_code() {
             for process in self.tasks.processes.values_mut() {
                 for &Location { address, code } in &locations {
-                    let (tracee, breakpoints) =
-                        (Tracee(process.real), &mut process.image.breakpoints);
-                    if self.rules >= Rules::V5 || !breakpoints.follows_lock_byte(tracee, address) {
+                    let tracee = Tracee(process.real);
+                    let breakpoints = &mut process.image.breakpoints;
+                    if self.behaviours.breaks_after_lock_byte
+                        || !breakpoints.follows_lock_byte(tracee, address)
+                    {
                         breakpoints.insert(tracee, address, code);
                     }
                 }
             }
         }
         // The file may be mapped by the time that another preemption sets the same breakpoint.
-        let recorded = locations.is_empty().then_some(site.address);
-        locations.iter().map(|location| location.address).chain(recorded).collect()
+        if locations.is_empty() {
+            return vec![site.address];
+        }
+        locations.iter().map(|location| location.address).collect()
     }
 
     fn remove_unused_breakpoints(&mut self) {
@@ -103,7 +108,7 @@ impl Kernel {
         descriptor: Option<i32>,
     ) -> Result<()> {
         // Threads with equal delays then resume in the order of their preemptions.
-        if self.rules >= Rules::V5 {
+        if self.behaviours.preemptions_take_time {
             self.clock.tick();
         }
         if let Some((_, target)) = self.coverage_of(id) {
@@ -116,7 +121,8 @@ impl Kernel {
     }
 
     pub(super) fn note_switch(&mut self, switch: Switch) {
-        let is_needed = self.rules >= Rules::V5 && matches!(switch, Switch::Preempted { .. });
+        let is_needed =
+            self.behaviours.has_unlimited_preemptions && matches!(switch, Switch::Preempted { .. });
         if is_needed || self.step.switches.len() < SWITCHES_MAX {
             if let Switch::Preempted { thread, .. } = switch {
                 self.inspect_preempted(thread);

@@ -1,4 +1,4 @@
-//! Descriptors of processes (pidfds), since [`Rules::V4`](crate::Rules::V4).
+//! Descriptors of processes (pidfds), with the behaviour `has_pidfds`.
 //!
 //! The program gets one end of a pair of Unix sockets. The tracer shuts down the other end when the
 //! process ends, which makes the program's end readable.

@@ -18,13 +18,13 @@ use super::process::SignalInfo;
 use super::tasks::{INIT, Zombie};
 use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
+use crate::Failure;
 use crate::core_files::Moment;
 use crate::linux::abi::{Rusage, SiginfoHead};
 use crate::linux::arch::libc;
 use crate::linux::arch::{Registers, reorder_clone_arguments};
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, loader, source_coverage, sys};
-use crate::{Failure, Rules};
 
 /// The most threads that all processes of a program have together.
 const THREADS_MAX: usize = 4096;
@@ -50,7 +50,7 @@ impl Kernel {
         let has = |flag: i32| flags & flag as u64 != 0;
         if self.tasks.threads.len() >= THREADS_MAX {
             // Linux allows more, so a failure after the error would be no fault of the program.
-            if self.rules >= Rules::V6 {
+            if self.behaviours.thread_limit_is_fatal {
                 self.failure.get_or_insert(Failure::ThreadLimit(THREADS_MAX));
             }
             return Err(Errno::EAGAIN);
@@ -62,7 +62,7 @@ impl Kernel {
             image.breakpoints.clear(call.tracee);
             image.coverage = coverage::Progress::default();
         }
-        let gets_file = has(libc::CLONE_PIDFD) && self.rules >= Rules::V4;
+        let gets_file = has(libc::CLONE_PIDFD) && self.behaviours.has_pidfds;
         let emulated = if gets_file { libc::CLONE_PIDFD } else { 0 };
         let removed = (libc::CLONE_VFORK | libc::CLONE_UNTRACED | emulated) as u64;
         let real_flags = (flags & !removed) | libc::CLONE_PARENT as u64;
@@ -101,7 +101,7 @@ impl Kernel {
             let fd = self.create_process_file(call, id, 0, Position::AfterCall)?;
             call.tracee.write_int(parent_tid, fd)?;
         }
-        self.thread(call.thread)?.held_by = has(libc::CLONE_VFORK).then_some(id);
+        self.thread(call.thread)?.held_by = if has(libc::CLONE_VFORK) { Some(id) } else { None };
         self.pending.note_new_code();
         Ok(Action::Executed(id.into()))
     }
@@ -218,14 +218,16 @@ impl Kernel {
                 libc::P_ALL => (u64::MAX, 0, info, options, usage),
                 libc::P_PID => (id, 0, info, options, usage),
                 libc::P_PGID => (id.wrapping_neg(), 0, info, options, usage),
-                libc::P_PIDFD if self.rules >= Rules::V4 => {
+                libc::P_PIDFD if self.behaviours.has_pidfds => {
                     let child = self.process_of_file(call, id as i32)?.ok_or(Errno::ECHILD)?;
                     (child as u64, 0, info, options, usage)
                 }
                 _ => return Err(Errno::EINVAL),
             },
         };
-        let (parent, selector, options) = (call.process, selector as Id, options as i32);
+        let parent = call.process;
+        let selector = selector as Id;
+        let options = options as i32;
         let Some(index) = self.tasks.find_zombie(parent, selector) else {
             return if !self.tasks.has_child(parent, selector) {
                 Err(Errno::ECHILD)

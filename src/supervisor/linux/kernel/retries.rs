@@ -12,9 +12,9 @@ use seedbed_support::small::SmallMap;
 use super::denials::IDLE_CALLS;
 use super::thread::{Id, Syscall};
 use super::{Kernel, syscalls};
+use crate::Failure;
 use crate::linux::shim::{Entry, Served};
 use crate::output::Stream;
-use crate::{Failure, Rules};
 
 /// The number of refusals without progress or a wait at which a program fails.
 const REFUSALS_MAX: u32 = 5_000;
@@ -67,7 +67,7 @@ impl Kernel {
 
     /// Counts `call`, which has failed with `error` or not, as a refusal or as progress.
     pub(super) fn count_retry(&mut self, call: &Syscall, error: Option<Errno>) {
-        if self.rules < Rules::V5 {
+        if !self.behaviours.detects_retry_loops {
             return;
         }
         let error = error.filter(|error| match call.number() {
@@ -77,7 +77,8 @@ impl Kernel {
             SYS_preadv2 | SYS_pwritev2 => call.arguments()[5] != 0,
             _ => true,
         });
-        if let Some(name) = error.and_then(|it| syscalls::refused_call(call, it, self.rules)) {
+        if let Some(name) = error.and_then(|it| syscalls::refused_call(call, it, &self.behaviours))
+        {
             let streak = self.retries.0.entry(call.thread).or_default();
             (streak.name, streak.refused) = (name, call.number());
             streak.refusals = streak.refusals.saturating_add(1);

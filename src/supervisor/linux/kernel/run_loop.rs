@@ -161,7 +161,7 @@ impl Kernel {
 
     /// Handles the system call `call`, and returns whether its thread keeps running.
     pub(super) fn handle(&mut self, mut call: Syscall) -> Result<bool> {
-        let is_observed = !syscalls::is_unobserved(call.number(), self.rules);
+        let is_observed = !syscalls::is_unobserved(call.number(), &self.behaviours);
         if is_observed {
             self.streams.feed();
             self.scheduler.count_call();
@@ -174,12 +174,13 @@ impl Kernel {
         if error == Some(nix::Error::EFAULT) {
             note_secret_memory(call.tracee);
         }
-        if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, self.rules)) {
+        if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, &self.behaviours))
+        {
             self.note_denial(Denied::Call(name));
         }
         self.count_retry(&call, error);
         if is_observed {
-            self.refusals.count(&call, error, self.rules);
+            self.refusals.count(&call, error, &self.behaviours);
         }
         if self.failure.is_some() || !self.tasks.threads.contains_key(&call.thread) {
             return Ok(false);

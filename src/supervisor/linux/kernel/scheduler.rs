@@ -7,16 +7,16 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::tasks::Threads;
 use super::thread::{Event, Id, Polling, Priority, Thread, Wait};
-use crate::Rules;
+use crate::linux::behaviours::Behaviours;
 use crate::linux::clock::Clock;
 use crate::linux::shim::{FastPathBudget, Served};
 use crate::linux::vdso_layout::BRIEF_WAIT;
 use crate::time::{MICROSECOND, MILLISECOND, Time};
 
-/// Under [`Rules::V1`], the next thread is drawn anew after one in `PREEMPTION_ODDS` emulated
-/// calls.
+/// Without `slices_count_calls`, the next thread is drawn anew after one in `PREEMPTION_ODDS`
+/// emulated calls.
 const PREEMPTION_ODDS: u32 = 4;
-/// The number of system calls after which a time slice ends, since [`Rules::V2`].
+/// The number of system calls after which a time slice ends, with `slices_count_calls`.
 const SLICE_CALLS: u32 = 200;
 /// How often the clock may jump within one step, to end a wait of at most `BRIEF_WAIT`. The next
 /// such wait ends the step, so that a thread that keeps sleeping can't prolong it without end.
@@ -27,7 +27,7 @@ const BRIEF_PREEMPTION: Time = BRIEF_WAIT.times(2);
 const EMPTY_POLLS_MAX: u64 = 1000;
 /// The number of short sleeps in a row beyond which a thread is taken to poll busily.
 const SHORT_SLEEPS_MAX: u32 = 100;
-/// Since [`Rules::V2`], one in `OVERSLEEP_ONE_IN` consecutive sleeps of at most `BRIEF_WAIT` lasts
+/// With `oversleeps`, one in `OVERSLEEP_ONE_IN` consecutive sleeps of at most `BRIEF_WAIT` lasts
 /// `OVERSLEEP`. Go's monitor thread would sleep 60 times before it takes the processor from a
 /// thread that has waited 10 ms for input.
 const OVERSLEEP_ONE_IN: u32 = 12;
@@ -36,7 +36,7 @@ const OVERSLEEP_ONE_IN: u32 = 12;
 const OVERSLEEP: Time = MILLISECOND.times(10);
 /// The number of polls that a busily polling thread may make between two pauses.
 const BURST_MAX: u64 = 4;
-/// Since [`Rules::V5`], that number doubles with each `BURST_DOUBLING` without input or output,
+/// With `poll_bursts_grow`, that number doubles with each `BURST_DOUBLING` without input or output,
 /// until the thread has made `BOUNDED_POLLS_MAX` polls. So a loop that merely yields in each of
 /// many rounds ends within seconds, and is not taken for a hang.
 const BURST_DOUBLING: Time = MILLISECOND.times(1_000);
@@ -77,7 +77,7 @@ struct TimeSlice {
 /// The scheduler of one program.
 #[derive(Clone)]
 pub(super) struct Scheduler {
-    rules: Rules,
+    behaviours: Behaviours,
     /// The random generator for the order of threads. The duration of a sync comes from it, too.
     pub random: ChaCha8Rng,
     slice: TimeSlice,
@@ -98,9 +98,10 @@ pub(super) fn reset_priority(threads: &mut Threads, priority: Priority) {
 }
 
 impl Scheduler {
-    pub fn new(rules: Rules, seed: u64) -> Self {
-        let (random, slice) = (ChaCha8Rng::seed_from_u64(seed), TimeSlice::default());
-        Self { rules, random, slice, brief_waits: 0, last_activity: Time::ZERO }
+    pub fn new(behaviours: Behaviours, seed: u64) -> Self {
+        let random = ChaCha8Rng::seed_from_u64(seed);
+        let slice = TimeSlice::default();
+        Self { behaviours, random, slice, brief_waits: 0, last_activity: Time::ZERO }
     }
 
     pub fn begin_step(&mut self, threads: &mut Threads) {
@@ -155,9 +156,10 @@ impl Scheduler {
     /// Whether the running thread's time slice goes on after an emulated call. A thread `is_alone`
     /// if the program has no other thread and no timer.
     pub fn keeps_slice(&mut self, is_alone: bool) -> bool {
-        match self.rules {
-            Rules::V1 => is_alone || !self.random.next_u32().is_multiple_of(PREEMPTION_ODDS),
-            _ => self.slice.calls < SLICE_CALLS,
+        if self.behaviours.slices_count_calls {
+            self.slice.calls < SLICE_CALLS
+        } else {
+            is_alone || !self.random.next_u32().is_multiple_of(PREEMPTION_ODDS)
         }
     }
 
@@ -181,7 +183,7 @@ impl Scheduler {
     }
 
     fn burst_max(&self, polling: &Polling, now: Time) -> u64 {
-        if self.rules < Rules::V5 || polling.empty_polls > BOUNDED_POLLS_MAX {
+        if !self.behaviours.poll_bursts_grow || polling.empty_polls > BOUNDED_POLLS_MAX {
             return BURST_MAX;
         }
         let has_passed = |count: &i64| self.last_activity + BURST_DOUBLING.times(*count) <= now;
@@ -200,8 +202,9 @@ impl Scheduler {
 
     /// Notes that `thread` begins `wait`, which lasts longer if it is a sleep of a polling loop.
     pub fn count_wait(&self, thread: &mut Thread, wait: &Wait, clock: &Clock) {
-        let (length, now) = (clock.remaining(wait.deadline), clock.now());
-        let may_oversleep = self.rules != Rules::V1 && length <= BRIEF_WAIT;
+        let length = clock.remaining(wait.deadline);
+        let now = clock.now();
+        let may_oversleep = self.behaviours.oversleeps && length <= BRIEF_WAIT;
         // A loop that only sleeps for a millisecond may be counting ticks, and is left alone.
         let short = if thread.polling.empty_polls > 0 { PAUSE_MIN } else { BRIEF_WAIT };
         let is_short_sleep = matches!(wait.event, Event::Sleep { .. }) && length <= short;

@@ -1,4 +1,4 @@
-//! The emulation of `signalfd`, since [`Rules::V3`].
+//! The emulation of `signalfd`, with the behaviour `has_signalfd`.
 //!
 //! Linux's own `signalfd` is ready only for the process that has the signal, so the tracer could
 //! not poll it. The program gets an `eventfd` instead, which is readable while one of its signals
@@ -13,7 +13,6 @@ use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Id, Syscall};
 use super::timers::eventfd_id;
-use crate::Rules;
 use crate::linux::abi::{SignalfdSiginfo, Timespec};
 use crate::linux::tracee::{ProcFile, checked};
 
@@ -34,7 +33,7 @@ pub(super) struct SignalFile {
 impl Kernel {
     pub(super) fn signalfd(&mut self, call: &mut Syscall) -> Result<Action> {
         let [fd, mask, _, flags, ..] = call.arguments();
-        if self.rules < Rules::V3 {
+        if !self.behaviours.has_signalfd {
             return Err(Errno::ENOSYS);
         }
         let signals = call.tracee.read_value(mask)?;

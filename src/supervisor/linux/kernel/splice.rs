@@ -1,4 +1,4 @@
-//! `sendfile` and `splice`, since [`Rules::V4`](crate::Rules::V4). The tracer copies the bytes,
+//! `sendfile` and `splice`, with the behaviour `has_splice`. The tracer copies the bytes,
 //! since either file may be virtual.
 
 use std::rc::Rc;

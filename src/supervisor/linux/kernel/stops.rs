@@ -134,7 +134,7 @@ impl Kernel {
                 return tracee.rewind_call(registers).map(|()| Next::Resume(0));
             }
             // A guarded or watched call is unobserved, too.
-            if !syscalls::is_unobserved(registers.call(), self.rules) {
+            if !syscalls::is_unobserved(registers.call(), &self.behaviours) {
                 self.clock.tick();
                 self.pending.note_call();
                 self.leave_loops(id)?;
@@ -238,8 +238,9 @@ impl Kernel {
             return Ok(Next::Resume(0));
         }
         let &mut Thread { tracee, process, .. } = self.thread(id)?;
-        let rules = self.rules;
-        let probe = spin::probe(tracee, &self.process(process)?.image.breakpoints, reach, rules)?;
+        let behaviours = self.behaviours;
+        let probe =
+            spin::probe(tracee, &self.process(process)?.image.breakpoints, reach, &behaviours)?;
         Ok(match probe {
             Probe::Computes => Next::Resume(0),
             Probe::Stopped(status) => Next::Stopped(status),

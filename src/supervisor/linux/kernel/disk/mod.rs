@@ -22,7 +22,6 @@ use rand_chacha::rand_core::Rng;
 use super::Kernel;
 use super::jitter::Jitter;
 use super::thread::{Action, Event, Syscall, Wait};
-use crate::Rules;
 use crate::disk::{Identity, Recorder, Scope, path_of};
 use crate::linux::arch::libc::*;
 use crate::time::{MICROSECOND, Time};
@@ -102,7 +101,7 @@ impl Kernel {
             SYS_sync => Some(Scope::All),
             SYS_syncfs => {
                 let real = self.file_of_syncfs(call)?;
-                if self.rules >= Rules::V4 && recorder.is_in_memory(&real) {
+                if self.behaviours.ignores_syncfs_in_memory && recorder.is_in_memory(&real) {
                     return Ok(Some(Action::Return(0)));
                 }
                 Some(Scope::FileSystem(self.file_system_at(&real)))
@@ -120,7 +119,7 @@ impl Kernel {
                 }
                 let is_on_disk = matches!(file.status.st_mode & S_IFMT, S_IFREG | S_IFDIR);
                 let scope = if call.number() == SYS_fdatasync { Scope::Data } else { Scope::File };
-                is_on_disk.then(|| scope(file.identity()))
+                if is_on_disk { Some(scope(file.identity())) } else { None }
             }
         };
         Ok(scope.map(|scope| self.wait_for_sync(call, recorder, scope, 0)))

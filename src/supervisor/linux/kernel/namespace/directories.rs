@@ -2,7 +2,7 @@
 //!
 //! The entries are sorted by a hash of their names, as on ext4. The hash of the last entry that was
 //! returned is the offset of the open directory, so no further state is needed, and a program may
-//! remove entries while it lists them. Since [`Rules::V6`], the sorted entries are kept from the
+//! remove entries while it lists them. With `keeps_listings`, the sorted entries are kept from the
 //! start of a listing to its end, so that its cost is linear.
 
 use std::collections::BTreeMap;
@@ -22,7 +22,6 @@ use rustix::fs::RawDir;
 use seedbed_support::small::by_insertion;
 
 use super::is_generated;
-use crate::Rules;
 use crate::disk::path_of;
 use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
@@ -133,10 +132,13 @@ impl Kernel {
             return Ok(entries);
         }
         // A directory of the host's `/tmp` may have been copied since it was opened.
-        let listed = Some(self.namespace().readable(&shown)).filter(|_| real == shown);
-        entries.extend(match listed.filter(|listed| *listed != real && listed.is_dir()) {
-            None if self.rules >= Rules::V6 && !is_real_process => read_entries(directory)?,
-            listed => entries_at(&listed.unwrap_or(link), is_real_process)?,
+        let readable = self.namespace().readable(&shown);
+        entries.extend(if real == shown && readable != real && readable.is_dir() {
+            entries_at(&readable, is_real_process)?
+        } else if self.behaviours.lists_by_own_file && !is_real_process {
+            read_entries(directory)?
+        } else {
+            entries_at(&link, is_real_process)?
         });
         let of_host = self.private_files().map(|it| it.host_entries(&shown)).unwrap_or_default();
         let of_host = of_host.into_iter().map(|name| (shown.join(&name), name));
@@ -188,10 +190,11 @@ impl Kernel {
     fn records(&self, call: &Syscall, directory: &File, start: i64) -> Result<(Vec<u8>, i64)> {
         let real = std::fs::read_link(path_of(&directory.fd)).unwrap_or_default();
         let shown = self.shown_path(&real);
-        let keeps = self.rules >= Rules::V6 && !is_generated(&shown);
-        let listings = self.private_files().filter(|_| keeps).map(|private| &private.listings);
+        let keeps = self.behaviours.keeps_listings && !is_generated(&shown);
+        let listings =
+            if keeps { self.private_files().map(|private| &private.listings) } else { None };
         let kept = listings.and_then(|it| it.borrow_mut().remove(&directory.identity()));
-        let kept = kept.filter(|_| start > 0);
+        let kept = if start > 0 { kept } else { None };
         let is_kept = kept.is_some();
         let listing = kept.map_or_else(|| self.sorted_entries(directory, &shown), Ok)?;
         let rest = &listing[listing.partition_point(|(offset, ..)| *offset <= start)..];
@@ -233,7 +236,7 @@ impl Kernel {
             return Ok(Action::Pass);
         }
         let start = lseek(&directory.fd, 0, Whence::SeekCur)?;
-        if self.rules < Rules::V6 && start >= END {
+        if !self.behaviours.removal_fails_ended_listing && start >= END {
             return Ok(Action::Return(0));
         }
         let records = if nix::sys::stat::fstat(&directory.fd)?.st_nlink == 0 {

@@ -38,7 +38,6 @@ use nix::errno::Errno;
 use super::Kernel;
 use super::path_requests::{Access, own_link};
 use super::thread::{Action, Syscall};
-use crate::Rules;
 use crate::linux::arch::libc::*;
 use crate::linux::tracee::{Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
@@ -120,8 +119,8 @@ impl Kernel {
     /// Copies `bytes` to the process of `call`, for a replaced argument, and returns their address.
     /// `slot` selects one of two buffers, which are valid until the thread goes on.
     pub(super) fn lend(&self, call: &Syscall, slot: usize, bytes: &[u8]) -> Result<u64> {
-        // The first rules map too little of the shared memory.
-        if self.rules == Rules::V1 {
+        // Without the shim, a process maps too little of the shared memory.
+        if !self.behaviours.has_shim {
             return Err(Errno::ENOSYS);
         }
         // The shim's log is there, and is empty while a call is handled, unless that is guarded.

@@ -8,7 +8,7 @@
 //! with all that is in it, unless the tracer follows the links.
 //!
 //! A file that was opened only for reading stays the host's, so `fchmod` and the like fail on it.
-//! Since [`Rules::V6`](crate::Rules::V6), a machine with further overlays has the stricter rule of
+//! With the behaviour `has_file_identity`, a machine with further overlays has the stricter rule of
 //! the module `copies` instead.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 

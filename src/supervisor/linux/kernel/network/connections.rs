@@ -6,7 +6,6 @@ use nix::{Result, libc};
 
 use super::addresses;
 use super::table::Handle;
-use crate::Rules;
 use crate::identity::Identity;
 use crate::linux::abi::SockaddrNl;
 use crate::linux::arch::epoll_event;
@@ -23,7 +22,7 @@ impl Kernel {
         let flags = kind & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
         let is_datagram = match (family, kind - flags, protocol) {
             (libc::AF_UNIX, ..) => return Ok(Action::Pass),
-            _ if family != libc::AF_INET && self.rules < Rules::V4 => {
+            _ if family != libc::AF_INET && !self.behaviours.has_ipv6_and_netlink => {
                 return Err(Errno::EAFNOSUPPORT);
             }
             (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => false,
@@ -40,7 +39,7 @@ impl Kernel {
             _ => Family::Netlink { port: call.process.cast_unsigned() },
         };
         let (fd, file, far) = self.create_pair(call, flags, Position::BeforeCall)?;
-        let options = if self.rules >= Rules::V6 {
+        let options = if self.behaviours.has_linux_socket_options {
             Options::of_linux(is_datagram)
         } else {
             Options::default()

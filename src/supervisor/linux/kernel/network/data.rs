@@ -8,7 +8,6 @@ use nix::{Result, libc};
 
 use super::table::Handle;
 use super::{addresses, control};
-use crate::Rules;
 use crate::linux::abi::{Iovec, Msghdr};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::process::SignalInfo;
@@ -164,7 +163,8 @@ impl Kernel {
             _ => None,
         };
         // `MSG_MORE` would join datagrams.
-        let is_corked = is_datagram && self.rules >= Rules::V6 && transfer.has(libc::MSG_MORE);
+        let is_corked =
+            is_datagram && self.behaviours.refuses_corked_datagrams && transfer.has(libc::MSG_MORE);
         if transfer.has(libc::MSG_OOB) || is_corked {
             return Err(Errno::EOPNOTSUPP);
         }
@@ -175,8 +175,11 @@ impl Kernel {
         to.map_or(Ok(()), |to| self.refuse_broadcast(socket, to))?;
         let options = self.send_options(socket, to, &messages)?;
         // One further byte shows that a datagram is too long.
-        let limit =
-            if is_datagram && self.rules >= Rules::V6 { IPV6_DATAGRAM_MAX } else { DATAGRAM_MAX };
+        let limit = if is_datagram && self.behaviours.has_long_ipv6_datagrams {
+            IPV6_DATAGRAM_MAX
+        } else {
+            DATAGRAM_MAX
+        };
         while !self.is_cut_short(call, socket) {
             let bytes = transfer.gather(call, limit + 1)?;
             let sent = self.stack().send(socket.id, &bytes, to, &options);
@@ -194,7 +197,8 @@ impl Kernel {
                 }
                 Err(_) if call.written > 0 => break,
                 Err(Error::BrokenPipe) if !transfer.has(libc::MSG_NOSIGNAL) => {
-                    let (number, code) = (libc::SIGPIPE, libc::SI_USER);
+                    let number = libc::SIGPIPE;
+                    let code = libc::SI_USER;
                     let info = SignalInfo { number, code, sender: call.process, value: 0 };
                     self.send_signal(call.process, Some(call.thread), info)?;
                     return Err(Errno::EPIPE);
@@ -220,8 +224,10 @@ impl Kernel {
         {
             return Ok(Action::Return(0));
         }
-        let (peeks, mut flags) = (transfer.has(libc::MSG_PEEK), 0);
-        let (family, mut messages) = (self.family_of(socket), Vec::new());
+        let peeks = transfer.has(libc::MSG_PEEK);
+        let mut flags = 0;
+        let family = self.family_of(socket);
+        let mut messages = Vec::new();
         while !self.is_cut_short(call, socket) {
             let room = transfer.length();
             let received = self.stack().read(socket.id, room, peeks);
@@ -233,7 +239,7 @@ impl Kernel {
             transfer.scatter(call, &received.bytes)?;
             let name = received.ends.map(|[from, _]| addresses::bytes_of(family, from));
             addresses::write(call.tracee, transfer.name, &name.unwrap_or_default())?;
-            if transfer.header.is_some() && self.rules >= Rules::V4 {
+            if transfer.header.is_some() && self.behaviours.receives_control_messages {
                 messages = control::messages(&self.stack().socket(socket.id).options, &received);
             }
             call.written += if transfer.has(libc::MSG_TRUNC) { count } else { count.min(room) };

@@ -1,4 +1,4 @@
-//! Which options a virtual socket has, since `Rules::V6`.
+//! Which options a virtual socket has, with the behaviour `has_linux_socket_options`.
 //!
 //! An option works, or a program can't tell that it has no effect, or it is refused with
 //! `ENOPROTOOPT`. So is any option that this table lacks.

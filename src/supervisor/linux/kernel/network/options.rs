@@ -1,7 +1,7 @@
 //! `getsockopt`, `setsockopt` and `ioctl` on Internet sockets.
 //!
-//! This file has the options that all rules share. Since `Rules::V6`, `option_table` decides which
-//! options exist, and `option_values` has those that came with these rules.
+//! This file has the options that all rules share. With `has_linux_socket_options`,
+//! `option_table` decides which options exist, and `option_values` has the further ones.
 
 use nix::Result;
 use nix::errno::Errno;
@@ -11,15 +11,14 @@ use zerocopy::{FromZeros, IntoBytes};
 use super::option_table::{Support, Transport, support_of};
 use super::table::Handle;
 use super::{control, option_values};
-use crate::Rules;
 use crate::linux::abi::{Linger, TcpInfo, Timespec};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::network::{Family, IpHeader, Options, SEGMENT_SIZE, Socket, SocketId};
 use crate::time::{FOREVER, MICROSECOND, MILLISECOND, SECOND, Time};
 
-/// The least size of a socket's buffer before `Rules::V6`. The size that is asked for is doubled,
-/// and kept between this minimum and the maximum.
+/// The least size of a socket's buffer without `has_linux_socket_options`. The size that is asked
+/// for is doubled, and kept between this minimum and the maximum.
 const BUFFER_MIN: usize = 4608;
 const BUFFER_MAX: usize = 425_984;
 
@@ -171,7 +170,7 @@ fn set(
     Ok(())
 }
 
-/// Sets an option of `socket` as since `Rules::V6`, and returns the socket's new options.
+/// Sets an option of `socket` as Linux does, and returns the socket's new options.
 fn set_checked(socket: &Socket, call: &Syscall) -> Result<Options> {
     let [_, level, name, ..] = call.arguments().map(|argument| argument as i32);
     let support = support_of(socket.family, Transport::of(socket), (level, name));
@@ -183,7 +182,7 @@ fn set_checked(socket: &Socket, call: &Syscall) -> Result<Options> {
     Ok(options)
 }
 
-/// The value of an option of the socket `id` as since `Rules::V6`; `None` if all rules share it.
+/// The value of an option of the socket `id` as Linux has it; `None` if all rules share it.
 fn checked_value(socket: &Socket, id: SocketId, option: (i32, i32)) -> Result<Option<Vec<u8>>> {
     let protocol = Transport::of(socket);
     let is_foreign = socket.family == Family::Ipv4
@@ -204,7 +203,11 @@ fn write_value(call: &Syscall, mut value: Vec<u8>) -> Result<Action> {
 impl Kernel {
     /// The most bytes that a program can ask for as a buffer: `rmem_max` and `wmem_max`.
     pub(in crate::linux::kernel) fn buffer_request_max(&self) -> usize {
-        if self.rules >= Rules::V6 { option_values::BUFFER_REQUEST_MAX } else { BUFFER_MAX / 2 }
+        if self.behaviours.has_linux_socket_options {
+            option_values::BUFFER_REQUEST_MAX
+        } else {
+            BUFFER_MAX / 2
+        }
     }
 
     pub(in crate::linux::kernel) fn set_option(
@@ -213,7 +216,7 @@ impl Kernel {
         socket: &Handle,
     ) -> Result<Action> {
         let [_, level, name, ..] = call.arguments().map(|argument| argument as i32);
-        if self.rules >= Rules::V6 {
+        if self.behaviours.has_linux_socket_options {
             let mut stack = self.stack();
             let was_corked = stack.socket(socket.id).options.is_corked;
             let options = set_checked(stack.socket(socket.id), call)?;
@@ -224,10 +227,13 @@ impl Kernel {
                 stack.push(socket.id);
             }
             return Ok(Action::Return(0));
-        } else if self.rules >= Rules::V4 && control::UNSUPPORTED.contains(&(level, name)) {
+        } else if self.behaviours.receives_control_messages
+            && control::UNSUPPORTED.contains(&(level, name))
+        {
             return Err(Errno::ENOPROTOOPT);
         }
-        let (family, has_send_options) = (self.family_of(socket), self.has_send_options(socket));
+        let family = self.family_of(socket);
+        let has_send_options = self.has_send_options(socket);
         let mut stack = self.stack();
         let mut options = stack.socket(socket.id).options.clone();
         set(&mut options, family, has_send_options, call)?;
@@ -241,7 +247,7 @@ impl Kernel {
         handle: &Handle,
     ) -> Result<Action> {
         let [_, level, name, ..] = call.arguments();
-        let has_info = self.rules >= Rules::V4;
+        let has_info = self.behaviours.has_tcp_info;
         let has_send_options = self.has_send_options(handle);
         let mut stack = self.stack();
         let socket = stack.socket(handle.id);
@@ -290,7 +296,7 @@ impl Kernel {
     }
 
     /// Handles `ioctl` on an Internet socket, which asks about the socket's queues or about network
-    /// devices. Before `Rules::V4`, no device is listed.
+    /// devices. Without `describes_network_devices`, no device is listed.
     pub(in crate::linux::kernel) fn control_socket(
         &mut self,
         call: &mut Syscall,
@@ -300,7 +306,7 @@ impl Kernel {
         let value = match request as u32 as Ioctl {
             FIONREAD => self.stack().socket(handle.id).unread(),
             TIOCOUTQ => self.stack().socket(handle.id).unacknowledged(),
-            _ if self.rules >= Rules::V4 => return self.describe_devices(call),
+            _ if self.behaviours.describes_network_devices => return self.describe_devices(call),
             request if request == SIOCGIFCONF as Ioctl => 0,
             _ => return Err(Errno::ENODEV),
         };

@@ -9,7 +9,6 @@ use nix::libc::*;
 use super::control::Message;
 use super::devices::is_index;
 use super::table::Handle;
-use crate::Rules;
 use crate::linux::kernel::Kernel;
 use crate::network::{Family, IpHeader, Options, SendOptions};
 use crate::output::Denied;
@@ -107,7 +106,7 @@ fn apply_ipv6(options: &mut SendOptions, messages: &[Message], socket: &Options)
 impl Kernel {
     /// Whether `socket` is one of UDP whose options and control messages affect what it sends.
     pub(super) fn has_send_options(&mut self, socket: &Handle) -> bool {
-        self.rules >= Rules::V5
+        self.behaviours.has_send_options
             && matches!(self.family_of(socket), Family::Ipv4 | Family::Ipv6)
             && self.stack().socket(socket.id).is_datagram()
     }
@@ -115,7 +114,7 @@ impl Kernel {
     /// Fails if the UDP `socket` is to send to the broadcast address `to`. The network has no
     /// broadcast, so even a socket with `SO_BROADCAST` gets an error.
     pub(super) fn refuse_broadcast(&mut self, socket: &Handle, to: SocketAddr) -> Result<()> {
-        if self.rules < Rules::V6 || !self.has_send_options(socket) {
+        if !self.behaviours.refuses_broadcasts || !self.has_send_options(socket) {
             return Ok(());
         }
         let SocketAddr::V4(to) = to else { return Ok(()) };

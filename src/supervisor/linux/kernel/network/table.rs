@@ -15,7 +15,6 @@ use seedbed_support::small::by_insertion;
 
 use super::addresses::as_ipv6;
 use super::proxy::Proxy;
-use crate::Rules;
 use crate::identity::Identity;
 use crate::linux::injection::with_thread;
 use crate::linux::kernel::Kernel;
@@ -222,8 +221,10 @@ impl Kernel {
         }
         sockets.show_changes()?;
         let saturated = std::mem::take(&mut sockets.saturated);
-        let is_relieved = self.rules >= Rules::V4;
-        saturated.into_iter().filter(|_| is_relieved).try_for_each(|id| self.relieve_proxy(id))
+        if self.behaviours.relieves_proxies {
+            saturated.into_iter().try_for_each(|id| self.relieve_proxy(id))?;
+        }
+        Ok(())
     }
 
     /// Lets the proxy of the socket `id` show further edges. That needs its near end, which only

@@ -6,7 +6,6 @@ use nix::poll::PollFlags;
 use nix::{Result, libc};
 use zerocopy::IntoBytes;
 
-use crate::Rules;
 use crate::linux::abi::Msghdr;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::File;
@@ -55,7 +54,9 @@ impl Kernel {
             }
             libc::SYS_ioctl => match second as u32 as libc::Ioctl {
                 libc::FIONREAD | libc::TIOCOUTQ => Ok(None),
-                _ if self.rules >= Rules::V4 => self.describe_devices(call).map(Some),
+                _ if self.behaviours.describes_network_devices => {
+                    self.describe_devices(call).map(Some)
+                }
                 _ => Err(Errno::ENODEV),
             },
             _ => Ok(None),
@@ -94,7 +95,7 @@ impl Kernel {
 
     /// Handles `SO_PEERCRED`, whose `ucred` begins with the id of a process.
     fn peer_credentials(&self, call: &Syscall) -> Result<Option<Action>> {
-        if self.rules < Rules::V4 {
+        if !self.behaviours.translates_rare_ids {
             return Ok(None);
         }
         let [.., address, length, _] = call.arguments();

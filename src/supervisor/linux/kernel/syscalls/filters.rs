@@ -3,9 +3,9 @@
 use nix::libc::*;
 use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
 
-use crate::Rules;
 use crate::devices::Devices;
 use crate::linux::arch::number_of_call;
+use crate::linux::behaviours::Behaviours;
 use crate::linux::kernel::attribute_requests::{FILE_SYSTEM_GROUPS, REQUEST_GROUP};
 use crate::linux::kernel::disk::CLONES;
 use crate::linux::kernel::locks::NEVER_WAITS;
@@ -18,8 +18,8 @@ pub(super) enum Filter {
     Always,
     /// Only a call that meets one of the conditions stops.
     AnyOf(&'static [Condition]),
-    /// Under [`Rules::V3`], and since then with a network interface, only a call that meets the
-    /// condition stops. Otherwise every call does.
+    /// Only a call that meets the condition stops, as far as `skips_instant_polls` and
+    /// `traps_polls_without_network` allow that. Otherwise every call does.
     ForServers(Condition),
 }
 
@@ -110,10 +110,11 @@ pub(super) const SOCKET_REQUESTS: Filter = Filter::AnyOf(&[
 ]);
 
 impl Filter {
-    /// The conditions of which a call must meet one to stop, under the revision `rules` and with
+    /// The conditions of which a call must meet one to stop, with these `behaviours` and
     /// `devices`; `None` if every call stops.
-    pub fn conditions(&self, rules: Rules, devices: &Devices) -> Option<&[Condition]> {
-        let is_server = rules == Rules::V3 || rules > Rules::V3 && devices.interface.is_some();
+    pub fn conditions(&self, behaviours: &Behaviours, devices: &Devices) -> Option<&[Condition]> {
+        let is_server = behaviours.skips_instant_polls
+            && (devices.interface.is_some() || !behaviours.traps_polls_without_network);
         // Without `epoll_wait`, an event loop that polls would make no trapped call.
         let is_server = is_server && number_of_call("epoll_wait").is_some();
         match self {

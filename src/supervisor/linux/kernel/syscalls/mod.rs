@@ -15,10 +15,10 @@ use nix::errno::Errno;
 use super::Kernel;
 use super::disk::DiskCall;
 use super::thread::{Action, Syscall};
-use crate::Rules;
 use crate::devices::Devices;
 use crate::linux::arch::libc;
 use crate::linux::arch::number_of_call;
+use crate::linux::behaviours::Behaviours;
 use crate::linux::seccomp::Trapped;
 use filters::Filter;
 pub(super) use filters::{has as argument_has, is as argument_is};
@@ -75,9 +75,9 @@ pub(super) struct Refusals {
 
 impl Refusals {
     /// Counts `call`, which has failed with `error` or succeeded.
-    pub fn count(&mut self, call: &Syscall, error: Option<Errno>, rules: Rules) {
+    pub fn count(&mut self, call: &Syscall, error: Option<Errno>, behaviours: &Behaviours) {
         let older = |it: Refusal| Some(Refusal { calls_left: it.calls_left.checked_sub(1)?, ..it });
-        self.last = match error.is_some_and(|error| is_unsupported(call, error, rules)) {
+        self.last = match error.is_some_and(|error| is_unsupported(call, error, behaviours)) {
             true => {
                 Some(Refusal { name: row_of(call.number()).name, calls_left: CALLS_AFTER_REFUSAL })
             }
@@ -103,52 +103,61 @@ impl Refusals {
 }
 
 /// Whether `call` has failed with `error` because the supervisor lacks what it asks for.
-fn is_unsupported(call: &Syscall, error: Errno, rules: Rules) -> bool {
+fn is_unsupported(call: &Syscall, error: Errno, behaviours: &Behaviours) -> bool {
     match call.number() {
         // The C library looks for a local daemon whenever it needs a user's name.
         libc::SYS_socket => call.arguments()[0] as i32 != libc::AF_UNIX,
         libc::SYS_bind => error == Errno::EACCES,
         libc::SYS_futex | libc::SYS_signalfd | libc::SYS_signalfd4 => error == Errno::ENOSYS,
         libc::SYS_recvmmsg | libc::SYS_sendmmsg => error == Errno::ENOSYS,
-        number => matches!(row_of(number).under(rules).0, Treatment::Unsupported),
+        number => matches!(row_of(number).under(behaviours).0, Treatment::Unsupported),
     }
 }
 
 /// The name of `call`, if it has failed with `error` although Linux might have served it.
-pub(super) fn denied_call(call: &Syscall, error: Errno, rules: Rules) -> Option<&'static str> {
+pub(super) fn denied_call(
+    call: &Syscall,
+    error: Errno,
+    behaviours: &Behaviours,
+) -> Option<&'static str> {
     let row = row_of(call.number());
     let is_denied = match call.number() {
         libc::SYS_getsockopt | libc::SYS_setsockopt => error == Errno::ENOPROTOOPT,
-        _ => matches!(row.note, Note::SettingClocks) || is_unsupported(call, error, rules),
+        _ => matches!(row.note, Note::SettingClocks) || is_unsupported(call, error, behaviours),
     };
-    is_denied.then_some(row.name)
+    if is_denied { Some(row.name) } else { None }
 }
 
 /// The name of `call`, if its `error` is a refusal of the supervisor. Unlike `denied_call`, this
 /// includes the calls that programs usually do without.
-pub(super) fn refused_call(call: &Syscall, error: Errno, rules: Rules) -> Option<&'static str> {
+pub(super) fn refused_call(
+    call: &Syscall,
+    error: Errno,
+    behaviours: &Behaviours,
+) -> Option<&'static str> {
     let row = row_of(call.number());
-    let is_refused = matches!(row.under(rules).0, Treatment::Refused(own) if own == error);
-    denied_call(call, error, rules).or(is_refused.then_some(row.name))
+    let is_refused = matches!(row.under(behaviours).0, Treatment::Refused(own) if own == error);
+    if is_refused { Some(row.name) } else { denied_call(call, error, behaviours) }
 }
 
-/// The system calls that stop a thread under the revision `rules` and with `devices`.
-pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
+/// The system calls that stop a thread with these `behaviours` and `devices`.
+pub(super) fn trapped(behaviours: &Behaviours, devices: &Devices) -> Trapped {
     let mut all = Trapped::new();
     let private = devices.namespace.as_ref().and_then(|it| it.private.as_ref());
     let has_private_files = private.is_some();
     let has_copies = private.is_some_and(|it| it.copies.get().is_some());
-    let notes_changes = rules >= Rules::V4 && (has_private_files || devices.outside.is_some());
+    let notes_changes =
+        behaviours.notes_file_changes && (has_private_files || devices.outside.is_some());
     for (number, row) in numbered_rows() {
-        let (treatment, filter) = row.under(rules);
+        let (treatment, filter) = row.under(behaviours);
         let is_change =
             |(_, call): &(Filter, DiskCall)| call.changes_files() || number == libc::SYS_mmap;
         let filters = [
-            (!matches!(treatment, Treatment::Passed)).then_some(filter),
+            if matches!(treatment, Treatment::Passed) { None } else { Some(filter) },
             devices.interface.as_ref().and(row.network).map(|(filter, _)| filter),
             devices.namespace.as_ref().and(row.namespace).map(|(filter, _)| filter),
-            row.private.filter(|_| has_private_files).map(|_| Filter::Always),
-            row.copies.filter(|_| has_copies).map(|(filter, _)| filter),
+            if has_private_files { row.private.map(|_| Filter::Always) } else { None },
+            if has_copies { row.copies.map(|(filter, _)| filter) } else { None },
             row.disk
                 .filter(|it| devices.disk.is_some() || notes_changes && is_change(it))
                 .map(|it| it.0),
@@ -156,7 +165,7 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
         if filters.iter().any(Option::is_some) {
             // If any filter stops each call, the call needs no rule.
             let each: Option<Vec<_>> =
-                filters.iter().flatten().map(|it| it.conditions(rules, devices)).collect();
+                filters.iter().flatten().map(|it| it.conditions(behaviours, devices)).collect();
             let conditions = each.unwrap_or_default().concat().into_iter();
             all.insert(number, conditions.map(|it| it.seccomp_rule()).collect());
         }
@@ -166,8 +175,8 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> Trapped {
 
 /// Whether the system call `number` takes no time and causes no switch unless it waits, as if it
 /// were not trapped.
-pub(super) fn is_unobserved(number: i64, rules: Rules) -> bool {
-    matches!(row_of(number).under(rules).0, Treatment::Tracked(_) | Treatment::Passed)
+pub(super) fn is_unobserved(number: i64, behaviours: &Behaviours) -> bool {
+    matches!(row_of(number).under(behaviours).0, Treatment::Tracked(_) | Treatment::Passed)
 }
 
 impl Kernel {
@@ -180,7 +189,7 @@ impl Kernel {
         let mut changes = Vec::new();
         let action = if let Some(action) = self.observe(call, &Kernel::point_of_transfer)? {
             action
-        } else if let Some(action) = self.network_call(call, row.network_call(self.rules))? {
+        } else if let Some(action) = self.network_call(call, row.network_call(&self.behaviours))? {
             action
         } else if let Some(action) = self.namespace_call(call, row.namespace.map(|it| it.1))? {
             action
@@ -230,10 +239,12 @@ impl Kernel {
     fn treat(&mut self, call: &mut Syscall, row: &Row) -> nix::Result<Action> {
         if let Some(action) = self.disk_call(call, row.disk.map(|it| it.1))? {
             return Ok(action);
-        } else if let Some(handler) = row.private.filter(|_| self.private_files().is_some()) {
+        } else if let Some(handler) = row.private
+            && self.private_files().is_some()
+        {
             return handler(self, call);
         }
-        match row.under(self.rules).0 {
+        match row.under(&self.behaviours).0 {
             Treatment::Emulated(handler) | Treatment::Tracked(handler) => handler(self, call),
             Treatment::Refused(error) => Err(error),
             Treatment::Unsupported => Err(Errno::ENOSYS),

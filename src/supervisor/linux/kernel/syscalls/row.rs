@@ -4,7 +4,7 @@ use nix::errno::Errno;
 
 use super::filters::Filter;
 use super::notes::Note;
-use crate::Rules;
+use crate::linux::behaviours::Behaviours;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::disk::DiskCall;
 use crate::linux::kernel::namespace::{CopyHandler, NamespaceCall};
@@ -12,6 +12,8 @@ use crate::linux::kernel::network::{NetworkCall, SocketHandler};
 use crate::linux::kernel::thread::{Action, Syscall};
 
 type Handler = fn(&mut Kernel, &mut Syscall) -> nix::Result<Action>;
+/// Reads one of the behaviours.
+type Behaviour = fn(&Behaviours) -> bool;
 
 /// What happens to a system call that no device has handled.
 #[derive(Clone, Copy)]
@@ -37,8 +39,8 @@ pub(super) struct Row {
     /// The arguments with which the call gets its treatment, unless that is `Passed`. With other
     /// arguments, Linux runs the call.
     pub filter: Filter,
-    /// The revision that has changed the treatment, and the treatment with any arguments before it.
-    pub earlier: Option<(Rules, Treatment)>,
+    /// The behaviour that the treatment needs, and the treatment with any arguments without it.
+    pub earlier: Option<(Behaviour, Treatment)>,
     /// The manual's note on why the call is deterministic, or on its limit.
     pub note: Note,
     /// The arguments with which a network interface traps the call, and what the interface does
@@ -81,28 +83,23 @@ pub(super) const fn passed(name: &'static str, note: Note) -> Row {
 }
 
 impl Row {
-    /// The treatment of the call under the revision `rules`, and the arguments that get it.
-    pub fn under(&self, rules: Rules) -> (Treatment, Filter) {
+    /// The treatment of the call under these `behaviours`, and the arguments that get it.
+    pub fn under(&self, behaviours: &Behaviours) -> (Treatment, Filter) {
         match self.earlier {
-            Some((change, earlier)) if rules < change => (earlier, Filter::Always),
+            Some((is_present, earlier)) if !is_present(behaviours) => (earlier, Filter::Always),
             _ => (self.treatment, self.filter),
         }
     }
 
-    /// Gives the call the treatment `earlier` before [`Rules::V4`].
-    pub const fn before_v4(self, earlier: Treatment) -> Row {
-        Row { earlier: Some((Rules::V4, earlier)), ..self }
+    /// Gives the call the treatment `earlier` under the rules that lack `behaviour`.
+    pub const fn without(self, behaviour: Behaviour, earlier: Treatment) -> Row {
+        Row { earlier: Some((behaviour, earlier)), ..self }
     }
 
-    /// Gives the call the treatment `earlier` before [`Rules::V5`].
-    pub const fn before_v5(self, earlier: Treatment) -> Row {
-        Row { earlier: Some((Rules::V5, earlier)), ..self }
-    }
-
-    /// What a network interface does with the call under `rules`. It gets no unsupported call.
-    pub fn network_call(&self, rules: Rules) -> Option<NetworkCall> {
+    /// What a network interface does with the call. It gets no unsupported call.
+    pub fn network_call(&self, behaviours: &Behaviours) -> Option<NetworkCall> {
         let (_, call) = self.network?;
-        (!matches!(self.under(rules).0, Treatment::Unsupported)).then_some(call)
+        if matches!(self.under(behaviours).0, Treatment::Unsupported) { None } else { Some(call) }
     }
 
     /// Gives the call to `handler` on a machine with private files, once its paths are translated.

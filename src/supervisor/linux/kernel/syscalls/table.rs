@@ -38,7 +38,7 @@ pub(super) static TABLE: &[Row] = &[
     passed("lseek", Metadata).on_copy_if(SEEKS_HOLES, Kernel::seek_in_placeholder),
     tracked("mmap", Kernel::map_code, Code)
         .only(MAPS_CODE)
-        .before_v4(PASSED)
+        .without(|it| it.patches_instructions, PASSED)
         .on_disk_if(SHARES_FILE, DiskCall::Mapping)
         .on_copy_if(MAPS_FILE, Kernel::map_placeholder),
     passed("mprotect", Memory).on_disk_if(MAKES_WRITABLE, DiskCall::Mapping),
@@ -52,7 +52,7 @@ pub(super) static TABLE: &[Row] = &[
         .on_disk_if(CLONE_REQUESTS, DiskCall::Control)
         .on_copy_if(FILE_SYSTEM_REQUESTS, Kernel::fill_sources),
     tracked("pread64", Kernel::read_without_waiting, PositionedReads)
-        .before_v4(PASSED)
+        .without(|it| it.tracks_positioned_reads, PASSED)
         .on_copy(Kernel::read_placeholder),
     passed("pwrite64", Files).on_disk(DiskCall::Write),
     emulated("readv", Kernel::read, Transfers)
@@ -83,7 +83,7 @@ pub(super) static TABLE: &[Row] = &[
     emulated("setitimer", Kernel::itimer, CpuTimers),
     emulated("getpid", Kernel::getpid, Virtual),
     emulated("sendfile", Kernel::splice, Splices)
-        .before_v4(UNSUPPORTED)
+        .without(|it| it.has_splice, UNSUPPORTED)
         .on_copy(Kernel::send_between_files),
     refused("socket", Errno::EACCES, NoNetwork).creates_socket(),
     refused("connect", Errno::EACCES, NoNetwork).on_socket(Kernel::connect),
@@ -172,8 +172,10 @@ pub(super) static TABLE: &[Row] = &[
     passed("setfsuid", Inherited),
     passed("setfsgid", Inherited),
     emulated("getsid", Kernel::getsid, Virtual),
-    tracked("capget", Kernel::capabilities, TranslatedId).before_v4(PASSED),
-    tracked("capset", Kernel::capabilities, TranslatedId).before_v4(PASSED),
+    tracked("capget", Kernel::capabilities, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
+    tracked("capset", Kernel::capabilities, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
     passed("rt_sigpending", OwnState),
     emulated("rt_sigtimedwait", Kernel::sigtimedwait, Virtual),
     unsupported("rt_sigqueueinfo"),
@@ -195,7 +197,8 @@ pub(super) static TABLE: &[Row] = &[
     emulated("sched_getscheduler", Kernel::with_real_id, TranslatedId),
     passed("sched_get_priority_max", OwnState),
     passed("sched_get_priority_min", OwnState),
-    tracked("sched_rr_get_interval", Kernel::with_real_id, TranslatedId).before_v4(PASSED),
+    tracked("sched_rr_get_interval", Kernel::with_real_id, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
     passed("mlock", Inherited),
     passed("munlock", Inherited),
     passed("mlockall", Inherited),
@@ -204,9 +207,12 @@ pub(super) static TABLE: &[Row] = &[
     passed("modify_ldt", OwnState),
     passed("pivot_root", Administration),
     passed("_sysctl", NotInLinux),
-    tracked("prctl", Kernel::death_signal, OwnSettings).only(DEATH_SIGNAL).before_v4(PASSED),
+    tracked("prctl", Kernel::death_signal, OwnSettings)
+        .only(DEATH_SIGNAL)
+        .without(|it| it.has_death_signal, PASSED),
     passed("arch_prctl", HostState),
-    emulated("adjtimex", Kernel::adjtimex, ClockState).before_v4(FORBIDDEN),
+    emulated("adjtimex", Kernel::adjtimex, ClockState)
+        .without(|it| it.has_adjtimex, FORBIDDEN),
     passed("setrlimit", Inherited),
     passed("chroot", OwnRoot),
     passed("sync", Files).on_disk(DiskCall::Sync),
@@ -298,8 +304,10 @@ pub(super) static TABLE: &[Row] = &[
     passed("add_key", HostObjects),
     passed("request_key", HostObjects),
     passed("keyctl", HostObjects),
-    tracked("ioprio_set", Kernel::io_priority, TranslatedId).before_v4(PASSED),
-    tracked("ioprio_get", Kernel::io_priority, TranslatedId).before_v4(PASSED),
+    tracked("ioprio_set", Kernel::io_priority, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
+    tracked("ioprio_get", Kernel::io_priority, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
     passed("inotify_init", Notifications),
     passed("inotify_add_watch", Notifications).paths(&[1]),
     passed("inotify_rm_watch", Notifications),
@@ -330,9 +338,10 @@ pub(super) static TABLE: &[Row] = &[
     emulated("ppoll", Kernel::poll, Virtual),
     passed("unshare", Administration),
     passed("set_robust_list", OwnState),
-    tracked("get_robust_list", Kernel::with_real_id, TranslatedId).before_v4(PASSED),
+    tracked("get_robust_list", Kernel::with_real_id, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
     emulated("splice", Kernel::splice, Splices)
-        .before_v4(UNSUPPORTED)
+        .without(|it| it.has_splice, UNSUPPORTED)
         .on_copy(Kernel::fill_sources),
     unsupported("tee"),
     passed("sync_file_range", Files).on_disk(DiskCall::Sync),
@@ -354,23 +363,24 @@ pub(super) static TABLE: &[Row] = &[
     passed("pipe2", Pipes),
     passed("inotify_init1", Notifications),
     tracked("preadv", Kernel::read_without_waiting, PositionedReads)
-        .before_v4(PASSED)
+        .without(|it| it.tracks_positioned_reads, PASSED)
         .on_copy(Kernel::read_placeholder),
     passed("pwritev", Files).on_disk(DiskCall::Write),
     unsupported("rt_tgsigqueueinfo"),
     passed("perf_event_open", RealIds),
     emulated("recvmmsg", Kernel::refuse_batch, Batches)
-        .before_v5(UNSUPPORTED)
+        .without(|it| it.has_batches, UNSUPPORTED)
         .on_socket(Kernel::receive_batch),
     passed("fanotify_init", Notifications).on_copy(Kernel::refuse_untranslated),
     passed("fanotify_mark", Notifications),
     emulated("prlimit64", Kernel::prlimit, TranslatedId),
     passed("name_to_handle_at", UntranslatedPaths).on_copy(Kernel::refuse_untranslated),
     passed("open_by_handle_at", Administration),
-    emulated("clock_adjtime", Kernel::adjtimex, ClockState).before_v4(FORBIDDEN),
+    emulated("clock_adjtime", Kernel::adjtimex, ClockState)
+        .without(|it| it.has_adjtimex, FORBIDDEN),
     passed("syncfs", Files).on_disk(DiskCall::Sync),
     emulated("sendmmsg", Kernel::refuse_batch, Batches)
-        .before_v5(UNSUPPORTED)
+        .without(|it| it.has_batches, UNSUPPORTED)
         .on_socket(Kernel::send_batch),
     passed("setns", Administration),
     emulated("getcpu", Kernel::getcpu, FixedValues),
@@ -379,7 +389,8 @@ pub(super) static TABLE: &[Row] = &[
     passed("kcmp", RealIds),
     passed("finit_module", Administration),
     passed("sched_setattr", RealIds),
-    tracked("sched_getattr", Kernel::with_real_id, TranslatedId).before_v4(PASSED),
+    tracked("sched_getattr", Kernel::with_real_id, TranslatedId)
+        .without(|it| it.translates_rare_ids, PASSED),
     passed("renameat2", Files)
         .paths(&[1, 3])
         .on_disk(DiskCall::ByPath)
@@ -404,7 +415,8 @@ pub(super) static TABLE: &[Row] = &[
     refused("rseq", Errno::ENOSYS, Optional),
     passed("uretprobe", HostState),
     passed("uprobe", HostState),
-    emulated("pidfd_send_signal", Kernel::pidfd_send_signal, Signals).before_v4(PASSED),
+    emulated("pidfd_send_signal", Kernel::pidfd_send_signal, Signals)
+        .without(|it| it.has_pidfds, PASSED),
     unsupported("io_uring_setup"),
     passed("io_uring_enter", NoContext),
     passed("io_uring_register", NoContext),
@@ -414,7 +426,8 @@ pub(super) static TABLE: &[Row] = &[
     passed("fsconfig", Administration),
     passed("fsmount", Administration),
     passed("fspick", Administration),
-    emulated("pidfd_open", Kernel::pidfd_open, Virtual).before_v4(UNSUPPORTED),
+    emulated("pidfd_open", Kernel::pidfd_open, Virtual)
+        .without(|it| it.has_pidfds, UNSUPPORTED),
     refused("clone3", Errno::ENOSYS, Optional),
     tracked("close_range", Kernel::close, Descriptors),
     passed("openat2", UntrackedOpening).paths(&[1]).on_disk(DiskCall::ByPath),

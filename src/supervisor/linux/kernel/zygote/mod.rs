@@ -27,11 +27,11 @@ use super::syscalls::Refusals;
 use super::tasks::Zombie;
 use super::thread::{Id, Syscall};
 use super::{Children, Kernel};
+use crate::Launch;
 use crate::devices::Devices;
 use crate::linux::inputs::{Inputs, Query, Record};
 use crate::linux::tracer_error::{TracerError, checked_start};
 use crate::usage::Usage;
-use crate::{Launch, Rules};
 use forks::SavedProcess;
 use machine_state::MachineState;
 use open_files::OpenFiles;
@@ -206,7 +206,9 @@ impl Kernel {
     ) -> io::Result<Self> {
         let mut kernel = Self::start(launch, devices, Some(Rc::clone(inputs)))?;
         let directory = kernel.private_files().map(|files| &files.directory);
-        if launch.rules < Rules::V4 || directory != Some(&inputs.state.directory) {
+        let sees_all_files =
+            kernel.behaviours.tracks_positioned_reads && kernel.behaviours.notes_file_changes;
+        if !sees_all_files || directory != Some(&inputs.state.directory) {
             inputs.set_incomplete();
         }
         inputs.state.input.iter().for_each(|line| kernel.queue(line));
