@@ -20,7 +20,7 @@ use seedbed_supervisor::local::{
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
-use super::run::{ENDS, PASSES, Plan, Revision, Run};
+use super::run::{ENDS, PASSES, Plan, Run};
 use crate::case::{Case, Harness};
 use crate::host_files;
 use crate::options::Limits;
@@ -130,7 +130,7 @@ impl<'a> Machine<'a> {
             let is_special = ["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it));
             path.is_dir() && path.parent().is_some() && !is_special
         };
-        if plan.revision > Revision::First
+        if plan.revision.behaviours().has_users_tmpdir
             && let Some(value) = invocation.variable("TMPDIR").filter(|value| !value.is_empty())
             && let Ok(path) = invocation.folder.join(value).canonicalize()
             && can_be_private(&path)
@@ -160,7 +160,7 @@ impl<'a> Machine<'a> {
         launch.environment.clone_from(&invocation.environment);
         launch.environment.push(("TMPDIR".to_owned(), self.temporary_folder(plan).0.to_owned()));
         launch.seed = plan.seed;
-        launch.rules = plan.revision.supervisor();
+        launch.rules = plan.revision.behaviours().supervisor;
         launch.processors = self.processors;
         (launch.memory_max, launch.cpu_max) = (self.limits.memory, self.limits.cpu_limit);
         // Some generators of random numbers are seeded from a clock.
@@ -178,8 +178,8 @@ impl<'a> Machine<'a> {
         let cannot_start = |error| format!("it can't be started: {error}");
         let root = scratch::unlisted_folder().map_err(cannot_start)?;
         let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), plan.seed);
-        let (outside, cores) =
-            (OutsideFiles::new(root.path()), self.core_files.clone().map(CoreFiles::new));
+        let outside = OutsideFiles::new(root.path());
+        let cores = self.core_files.clone().map(CoreFiles::new);
         let namespace = self.namespace(root.path(), &plan).map_err(cannot_start)?;
         let devices = Devices {
             namespace: Some(namespace.clone()),
@@ -192,7 +192,9 @@ impl<'a> Machine<'a> {
         if self.takes_stacks {
             tracer.record_stacks();
         }
-        let (mut run, mut coverage, mut next) = (Run::default(), self.coverage.cloned(), None);
+        let mut run = Run::default();
+        let mut coverage = self.coverage.cloned();
+        let mut next = None;
         coverage.iter_mut().for_each(Coverage::begin);
         let machine = (&mut process, &interface);
         // The time of the last step after which a thread has a timeout, or in which one has run.
@@ -208,7 +210,7 @@ impl<'a> Machine<'a> {
         })?;
         run.denied = ending.denied;
         let is_blocked = ending.failure.is_none() && run.end > last_activity + NETWORK_TIMEOUT_MAX;
-        if is_blocked && plan.revision > Revision::First {
+        if is_blocked && plan.revision.behaviours().blocked_run_ends_at_last_activity {
             run.end = last_activity;
         }
         run.is_given_up = ending.failure.is_none() && next.is_some() && !is_blocked;

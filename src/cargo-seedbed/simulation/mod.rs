@@ -5,6 +5,7 @@
 
 mod coverage;
 pub mod machine;
+mod revision;
 pub mod run;
 mod shrink;
 

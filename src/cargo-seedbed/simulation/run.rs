@@ -9,39 +9,15 @@ use seedbed_programs::harness::preemptions::PlannedPreemption;
 use seedbed_programs::harness::stacks::Stacks;
 use seedbed_programs::harness::time::Time;
 use seedbed_supervisor::local::{Denied, Usage};
-use seedbed_supervisor::{Preemption, Rules, Site, Switch};
+use seedbed_supervisor::{Preemption, Site, Switch};
 use serde::{Deserialize, Serialize};
+
+use super::revision::Revision;
 
 /// The property that a test exits with 0.
 pub const PASSES: &str = "the test passes";
 /// The property that a test does not hang.
 pub const ENDS: &str = "the test ends";
-
-/// A revision of the rules by which a test runs. New runs have the latest revision, which is the
-/// default, and a stored trace keeps its own.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Revision {
-    /// The rules of traces of version 1.
-    First,
-    /// The supervisor has [`Rules::V6`], and the test has the user's `TMPDIR`.
-    #[default]
-    FileIdentity,
-}
-
-impl Revision {
-    fn first() -> Revision {
-        Revision::First
-    }
-
-    /// The supervisor's rules in this revision.
-    pub fn supervisor(self) -> Rules {
-        match self {
-            Revision::First => Rules::V5,
-            Revision::FileIdentity => Rules::V6,
-        }
-    }
-}
 
 /// All that a run depends on, besides the test's files and variables.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
+use seedbed_supervisor::Launch;
 use seedbed_supervisor::local::{Coverage, Mount, Namespace};
-use seedbed_supervisor::{Launch, Rules};
 use seedbed_support::small::{SmallMap, by_insertion};
 
 use super::assertions;
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
 use super::program::Program;
-use super::revision::Revision;
+use super::revision::Behaviours;
 use crate::harness::executable::refuse_foreign;
 use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
 use crate::harness::scratch;
@@ -108,14 +108,13 @@ impl Commands {
         Ok(Commands { programs, prepared: None, covered: Default::default() })
     }
 
-    /// How to start `program`, one of those of `node`, in `folder` and under the rules of
-    /// `revision`.
+    /// How to start `program`, one of those of `node`, in `folder` and with these `behaviours`.
     pub fn launch(
         &self,
         cluster: &Cluster,
         (node, program): (usize, &Program),
         folder: &Path,
-        revision: Revision,
+        behaviours: Behaviours,
     ) -> Launch {
         let found = &self.programs[&(node, program.words[0].clone())];
         let mut launch = Launch::new(&found[0], folder);
@@ -123,18 +122,13 @@ impl Commands {
         let mut environment = cluster.nodes[node].environment.clone();
         environment.extend(program.environment.clone());
         launch.environment = environment.into_iter().collect();
-        if revision >= Revision::Recovery {
+        if behaviours.has_assertions {
             launch.environment.push((assertions::VARIABLE.into(), assertions::PATH.into()));
         }
         if cluster.has_preemptions {
             launch.processors = SEVERAL_PROCESSORS;
         }
-        launch.rules = match revision {
-            Revision::First => Rules::V3,
-            Revision::Recovery | Revision::Writeback => Rules::V4,
-            Revision::TimeSlices | Revision::LongFaults => Rules::V5,
-            Revision::SeparateTmp => Rules::V6,
-        };
+        launch.rules = behaviours.supervisor;
         launch
     }
 }
@@ -184,8 +178,8 @@ fn set_usual_modes(path: &Path) -> io::Result<()> {
 }
 
 /// Whether the `/tmp` of each node is another file system than its folder.
-pub fn has_separate_tmp(cluster: &Cluster, revision: Revision) -> bool {
-    revision >= Revision::SeparateTmp && !cluster.has_one_file_system
+pub fn has_separate_tmp(cluster: &Cluster, behaviours: Behaviours) -> bool {
+    behaviours.has_separate_tmp && !cluster.has_one_file_system
 }
 
 /// Creates the folder of a node within the folder `run`, from what its setup has `prepared` if it
@@ -194,16 +188,19 @@ pub fn prepare(
     cluster: &Cluster,
     node: &Node,
     (run, prepared): (&Path, Option<&Prepared>),
-    revision: Revision,
+    behaviours: Behaviours,
 ) -> io::Result<(PathBuf, Namespace)> {
-    let (root, folder) = (run.join(&node.name), own_folder(run, node));
-    let prepared = prepared.filter(|_| node.setup.is_some()).map(|it| it.folder.path());
+    let root = run.join(&node.name);
+    let folder = own_folder(run, node);
+    let prepared = if node.setup.is_some() { prepared.map(|it| it.folder.path()) } else { None };
     fs::create_dir_all(&folder)?;
-    for (path, text) in node.files.iter().filter(|_| prepared.is_none()) {
-        fs::create_dir_all(folder.join(path).parent().unwrap_or(&folder))?;
-        fs::write(folder.join(path), text)?;
+    if prepared.is_none() {
+        for (path, text) in &node.files {
+            fs::create_dir_all(folder.join(path).parent().unwrap_or(&folder))?;
+            fs::write(folder.join(path), text)?;
+        }
     }
-    let is_private = revision >= Revision::Recovery;
+    let is_private = behaviours.has_private_files;
     let parent = if is_private { root.join("seedbed") } else { root.clone() };
     fs::create_dir_all(&parent)?;
     let mut shared = Mount::new(CLUSTER_FOLDER, cluster.source.folder());
@@ -211,10 +208,13 @@ pub fn prepare(
     let mut mounts = vec![Mount::new(OWN_FOLDER, &folder), shared, Mount::new("/seedbed", parent)];
     fs::create_dir(root.join(SHARED_MEMORY))?;
     mounts.push(Mount::new("/dev/shm", root.join(SHARED_MEMORY)));
-    let hosts = cluster.nodes.iter().map(|node| format!("{} {}\n", node.address, node.name));
-    let hosts = hosts.chain(is_private.then(|| "::1 ip6-localhost ip6-loopback\n".to_owned()));
+    let mut hosts = "127.0.0.1 localhost\n".to_owned();
+    hosts.extend(cluster.nodes.iter().map(|node| format!("{} {}\n", node.address, node.name)));
+    if is_private {
+        hosts += "::1 ip6-localhost ip6-loopback\n";
+    }
     for (name, text) in [
-        ("hosts", "127.0.0.1 localhost\n".to_owned() + &hosts.collect::<String>()),
+        ("hosts", hosts),
         ("hostname", format!("{}\n", node.name)),
         ("nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n".to_owned()),
         ("resolv.conf", String::new()),
@@ -233,7 +233,7 @@ pub fn prepare(
         copy_folder(&own_folder(prepared, node), &folder, [prepared, run])?;
     }
     let mut namespace = Namespace::new(&node.name, mounts);
-    if has_separate_tmp(cluster, revision) {
+    if has_separate_tmp(cluster, behaviours) {
         namespace = namespace.with_separate_tmp();
     }
     Ok((folder, if is_private { namespace.with_private_files(&root)? } else { namespace }))

@@ -98,7 +98,7 @@ use cluster::Cluster;
 pub use host::Commands;
 use invariant::Invariant;
 use plan::Plan;
-use revision::Revision;
+use revision::{Behaviours, Revision};
 use run::Run;
 pub use trace::Origin;
 use workload::Workload;
@@ -181,9 +181,14 @@ impl Test {
         self.cluster.has_preemptions && self.settings.rate == 0.0
     }
 
+    /// The behaviours of the test's revision.
+    fn behaviours(&self) -> Behaviours {
+        self.revision.behaviours()
+    }
+
     /// Whether clients make final calls after the recovery.
     fn has_final_phase(&self) -> bool {
-        let has_all = self.revision >= Revision::Recovery;
+        let has_all = self.behaviours().has_final_rounds;
         self.workload.as_ref().is_some_and(|workload| has_all || workload.final_read().is_some())
     }
 }
@@ -206,7 +211,8 @@ impl test::Test for Test {
         let mut commands = Commands::find(&self.cluster)?;
         seedbed_supervisor::availability()
             .map_err(|why| format!("no cluster can run here: {why}"))?;
-        commands.prepared = setup::run_all(&self.cluster, &commands, self.limits, self.revision)?;
+        commands.prepared =
+            setup::run_all(&self.cluster, &commands, self.limits, self.behaviours())?;
         Ok(commands)
     }
 

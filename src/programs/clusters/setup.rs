@@ -17,7 +17,7 @@ use super::closures::{BEFORE_CLOSURE, Report};
 use super::cluster::Cluster;
 use super::host::{self, Commands, Prepared};
 use super::program::Program;
-use super::revision::Revision;
+use super::revision::Behaviours;
 use crate::harness::limits::Limits;
 use crate::harness::one_shot::{Ending, GO_ON, RunLimit, run_to_exit};
 use crate::harness::scratch;
@@ -27,25 +27,28 @@ const RUN_LIMIT: RunLimit = RunLimit { seconds: 600, steps: u64::MAX };
 /// The nanoseconds by which the wall clock of a setup is ahead.
 const CLOCK_OFFSET: i64 = -2 * 86_400 * 1_000_000_000;
 
-/// Runs the setups of all nodes for a test of this `revision`; `None` if no node has one.
+/// Runs the setups of all nodes for a test with these `behaviours`; `None` if no node has one.
 pub fn run_all(
     cluster: &Cluster,
     commands: &Commands,
     limits: Limits,
-    revision: Revision,
+    behaviours: Behaviours,
 ) -> Result<Option<Prepared>, String> {
     if cluster.nodes.iter().all(|node| node.setup.is_none()) {
         return Ok(None);
     }
-    // All earlier revisions share the rules of their setups.
-    let revision = revision.max(Revision::LongFaults);
+    let behaviours = behaviours.revision_of_setups.behaviours();
     let folder = scratch::folder().map_err(|error| format!("no setup can run: {error}"))?;
-    let (inputs, outside_writes, supervisor_failure) = Default::default();
-    let mut prepared = Prepared { folder, inputs, outside_writes, supervisor_failure };
+    let mut prepared = Prepared {
+        folder,
+        inputs: BTreeSet::new(),
+        outside_writes: Default::default(),
+        supervisor_failure: None,
+    };
     let folder = prepared.folder.path();
     let run_each = |tracer: &Tracer| {
         let outside = OutsideFiles::new(folder);
-        let setup = Setup { cluster, commands, limits, revision, tracer, folder, outside };
+        let setup = Setup { cluster, commands, limits, behaviours, tracer, folder, outside };
         for (index, node) in cluster.nodes.iter().enumerate() {
             let Some(program) = &node.setup else { continue };
             let sentence = |rest| format!("the setup of {} {rest}", node.name);
@@ -71,7 +74,7 @@ struct Setup<'a> {
     cluster: &'a Cluster,
     commands: &'a Commands,
     limits: Limits,
-    revision: Revision,
+    behaviours: Behaviours,
     tracer: &'a Tracer,
     folder: &'a Path,
     outside: OutsideFiles,
@@ -86,13 +89,13 @@ impl Setup<'_> {
         program: &Program,
         inputs: &mut BTreeSet<PathBuf>,
     ) -> Result<Ending, String> {
-        let (node, cannot_start) =
-            (&self.cluster.nodes[index], |error| format!("can't be started: {error}"));
+        let node = &self.cluster.nodes[index];
+        let cannot_start = |error| format!("can't be started: {error}");
         let (folder, namespace) =
-            host::prepare(self.cluster, node, (self.folder, None), self.revision)
+            host::prepare(self.cluster, node, (self.folder, None), self.behaviours)
                 .map_err(cannot_start)?;
         let mut launch =
-            self.commands.launch(self.cluster, (index, program), &folder, self.revision);
+            self.commands.launch(self.cluster, (index, program), &folder, self.behaviours);
         launch.seed = digest_of(&("setup", index as u64));
         (launch.memory_max, launch.cpu_max) = (self.limits.memory_max, self.limits.of_step(true));
         let interface = Interface::new(node.address, launch.seed);
@@ -107,7 +110,8 @@ impl Setup<'_> {
             Err(error) => return Ending::of_start(error, RUN_LIMIT).map_err(cannot_start),
         };
         process.set_clock_offset(self.cluster.date.offset() + CLOCK_OFFSET);
-        let (mut has_begun, mut panic) = (!program.is_closure(), None);
+        let mut has_begun = !program.is_closure();
+        let mut panic = None;
         let ending = run_to_exit((&mut process, &interface), RUN_LIMIT, &mut |output| {
             // The standard output of a closure has only its reports, and the lines of libtest.
             for line in output.stdout.extract_if(.., |_| program.is_closure()) {

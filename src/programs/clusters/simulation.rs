@@ -44,7 +44,6 @@ use super::faults::Fault;
 use super::host::{self, Commands};
 use super::plan::{Plan, PlannedCall};
 use super::recovery::{self, CLIENT_STARTUP, Outage};
-use super::revision::Revision;
 use super::run::{Event, Run, TimedEvent, Timestamp};
 use super::tasks::TaskId;
 use crate::harness::aim::Aimer;
@@ -337,7 +336,7 @@ impl<'a> Simulation<'a> {
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
             aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings))
-                .with_linux_errors(test.revision >= Revision::Writeback),
+                .with_linux_errors(test.behaviours().has_linux_disk_errors),
             next_unplanned_index: plan.faults.len(),
             scripted: Vec::new(),
             published: Published::default(),
@@ -503,7 +502,7 @@ impl<'a> Simulation<'a> {
     fn restart_recovery(&mut self) {
         if matches!(self.phase, Phase::Ending { .. })
             && !self.test.has_final_phase()
-            && self.test.revision >= Revision::LongFaults
+            && self.test.behaviours().late_undo_restarts_recovery
         {
             self.schedule_end_of_recovery();
         }
@@ -550,7 +549,7 @@ impl<'a> Simulation<'a> {
     /// The clients that are not served at the end of the run, if that may be a violation. Fails if
     /// a refused system call may be the cause, or an `undo` that has never worked.
     fn outages(&mut self) -> Result<Vec<Outage>, Stop> {
-        let is_checked = self.test.revision >= Revision::Recovery
+        let is_checked = self.test.behaviours().checks_recovery
             && !self.cluster.may_stay_unavailable
             && !self.plan.is_cut
             && self.killed_nodes().len() <= self.cluster.may_stay_down;
@@ -562,7 +561,7 @@ impl<'a> Simulation<'a> {
         // A client with its own history knows neither of a slow restart, nor of a fault whose
         // `command` or `undo` outlasts the load.
         let mut assumed = recovery::Start { ready: 0, ..actual };
-        if self.test.revision >= Revision::LongFaults {
+        if self.test.behaviours().excuses_late_commands {
             let end_of_load = self.run.origin + self.plan.duration;
             assumed.end_of_faults = actual.end_of_faults.map(|end| end.min(end_of_load));
         }
@@ -570,10 +569,13 @@ impl<'a> Simulation<'a> {
             true => recovery::outages(self.cluster, &self.run, start, &is_excused),
             false => Vec::new(),
         });
-        let early = assumed_outages.first().filter(|_| outages.is_empty());
+        let early = if outages.is_empty() { assumed_outages.first() } else { None };
         self.run.impatient = early.map(|outage| self.run.calls[outage.call].client);
-        let owed = self.undos.owed(!outages.is_empty()).filter(|_| !self.plan.is_cut);
-        let machines = Vec::from_iter(owed.map(|undo| self.cluster.tasks.all[undo.0].node));
+        let mut machines = Vec::new();
+        if !self.plan.is_cut {
+            let owed = self.undos.owed(!outages.is_empty());
+            machines.extend(owed.map(|undo| self.cluster.tasks.all[undo.0].node));
+        }
         self.run.not_undone = machines.first().copied();
         if let Some(machine) = machines.iter().find(|it| !self.undos.has_worked_on(**it))
             && !outages.is_empty()
@@ -583,8 +585,10 @@ impl<'a> Simulation<'a> {
                 self.cluster.name_of(*machine)
             )));
         }
-        for node in (0..self.machines.len()).filter(|_| outages.iter().any(|it| it.was_served)) {
-            self.fail_if_unsupported(node, "may be why calls are not served")?;
+        if outages.iter().any(|it| it.was_served) {
+            for node in 0..self.machines.len() {
+                self.fail_if_unsupported(node, "may be why calls are not served")?;
+            }
         }
         if !outages.is_empty() && !self.run.calls.iter().any(|call| call.has_succeeded()) {
             self.fail_if_retrying()?;
@@ -593,19 +597,24 @@ impl<'a> Simulation<'a> {
     }
 
     fn finish(mut self, stop: Option<Stop>, folder: &Path) -> Execution<Test> {
-        let (mut inputs, mut outside) = (BTreeSet::new(), Outside::of(&self.outside));
+        let mut inputs = BTreeSet::new();
+        let mut outside = Outside::of(&self.outside);
         if let Some(prepared) = &self.commands.prepared {
             inputs.clone_from(&prepared.inputs);
             outside.written.extend(prepared.outside_writes.iter().cloned());
         }
-        if self.test.revision >= Revision::Recovery {
+        if self.test.behaviours().notes_unreached_servers {
             self.run.unreached = self.unreached_servers();
-            self.run.unflushed = self.unflushed_nodes();
             self.run.are_servers_unheard = self.are_servers_unheard();
+        }
+        if self.test.behaviours().has_assertions {
+            self.run.unflushed = self.unflushed_nodes();
+        }
+        if self.test.behaviours().notes_unstopped_servers {
             let is_stopping = |it: &usize| matches!(self.machines[*it].life, Life::Stopping(_));
             self.run.unstopped.extend(self.cluster.servers().filter(is_stopping));
         }
-        if self.test.revision >= Revision::LongFaults {
+        if self.test.behaviours().notes_down_servers {
             let is_down = |it: &usize| !self.machines[*it].life.is_up();
             self.run.down = self.cluster.servers().filter(is_down).collect();
             self.run.looping =
@@ -615,9 +624,11 @@ impl<'a> Simulation<'a> {
             self.flush_log(node);
             let machine = &self.machines[node];
             inputs.extend(machine.namespace.inputs());
-            let loses_power = self.test.settings.nemesis.contains(&Nemesis::PowerLoss);
-            for way in machine.disk.uncovered().into_iter().filter(|_| loses_power) {
-                // The disk of an earlier revision also reports the files in memory.
+            if !self.test.settings.nemesis.contains(&Nemesis::PowerLoss) {
+                continue;
+            }
+            for way in machine.disk.uncovered() {
+                // Without `disk_ignores_files_in_memory`, the disk also reports those files.
                 if !matches!(&way, Uncovered::OutsideFolder(path) if host::is_in_memory(path)) {
                     way.add_to(&mut self.run.uncovered);
                 }

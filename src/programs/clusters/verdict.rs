@@ -7,7 +7,6 @@ use seedbed_support::small::{SmallSet, by_insertion};
 use super::Test;
 use super::cluster::Role;
 use super::faults::Fault;
-use super::revision::Revision;
 use super::run::{Call, Event, Run, TimedEvent};
 use crate::harness::verdict::{Outcome, Skip, Stop, Verdict, Violation, unavailability};
 
@@ -46,7 +45,7 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
 fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
     let is_counted = |call: &&Call| {
         let is_driven = matches!(test.cluster.nodes[call.client].role, Role::Client);
-        test.revision == Revision::First || !(call.is_final() && is_driven)
+        !(test.behaviours().has_final_rounds && call.is_final() && is_driven)
     };
     let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
     let unavailable = unavailability(&of_load, &test.settings, "calls");
@@ -129,7 +128,8 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     if let Some(vacuous) = missing_end(test, run) {
         return Some(vacuous);
     }
-    if let Some(invariant) = test.invariants.first().filter(|_| run.publications().next().is_none())
+    if let Some(invariant) = test.invariants.first()
+        && run.publications().next().is_none()
     {
         let reason = format!("no node publishes a value for the invariant \"{}\"", invariant.name);
         return Some(Verdict::vacuous(Skip::AssertionNeverHolds, reason));
@@ -158,8 +158,9 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     let is_unserved = |call: &&Call| {
         let has_history = matches!(test.cluster.nodes[call.client].role, Role::ClientWithHistory);
         let is_served = readers.contains(&call.client)
-            && (test.revision == Revision::First || subjects(call).all(|it| served.contains(&it)));
-        (has_history || test.revision == Revision::First) && call.is_final() && !is_served
+            && (!test.behaviours().has_final_rounds
+                || subjects(call).all(|it| served.contains(&it)));
+        (has_history || !test.behaviours().has_final_rounds) && call.is_final() && !is_served
     };
     let given_up = run.unserved.first().map(|call| &run.calls[*call]);
     if let Some(call) = given_up.or_else(|| run.calls.iter().find(is_unserved)) {

@@ -179,14 +179,15 @@ impl Target {
     }
 }
 
-/// A marker in stored settings, which helps to tell the `Revision` of a program's trace.
+/// A marker in stored settings, which helps to tell the revision of a program's trace before
+/// version 6. New settings have it too, because a shard's identity is a digest of their JSON.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RulesMarker {
-    /// The trace is from before `Revision::SelfSendLimit`, and its settings have no marker.
+    /// The settings are from before seedbed 0.2.0, and have no marker.
     #[default]
     Lenient,
-    /// The trace is of `Revision::SelfSendLimit` or later.
+    /// The settings are from seedbed 0.2.0 or later.
     Current,
 }
 

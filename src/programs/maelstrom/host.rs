@@ -19,7 +19,6 @@ use crate::harness::time::Time;
 use crate::maelstrom::Test;
 use crate::maelstrom::plan::Plan;
 use crate::maelstrom::program::Program;
-use crate::maelstrom::revision::Revision;
 use crate::maelstrom::runtimes;
 
 /// The number of unread outputs at which programs that run in real time block.
@@ -132,13 +131,14 @@ impl<'a> Host<'a> {
         let incarnation = self.slots[node].incarnation;
         let folder = self.folders.path().join(format!("n{node}"));
         std::fs::create_dir_all(&folder)?;
+        let behaviours = self.test.revision.behaviours();
         let disk = &mut self.slots[node].disk;
         if self.has_disks && disk.is_none() {
             let mut new = Disk::new(&folder)?;
-            if self.test.revision >= Revision::OutsideWrites {
+            if behaviours.power_loss_covers_mappings {
                 new = new.with_mapped_pages();
             }
-            if self.test.revision >= Revision::Writeback {
+            if behaviours.has_sector_writeback {
                 new = new.with_sector_writeback();
             }
             *disk = Some(new);
@@ -148,10 +148,12 @@ impl<'a> Host<'a> {
         let cache = folder.with_extension("cache");
         let seed = digest_of(&(plan.seed, node as u64, incarnation));
         let mut launch = self.program.launch(folder, seed);
-        launch.rules = self.test.revision.supervisor();
+        launch.rules = behaviours.supervisor;
         (launch.memory_max, launch.cpu_max) =
             (self.test.limits.memory_max, self.test.limits.of_step(true));
-        if let Some(interleaving) = plan.interleaving.as_ref().filter(|_| self.is_supervised()) {
+        if let Some(interleaving) = &plan.interleaving
+            && self.is_supervised()
+        {
             launch.processors = interleaving.processors[node];
             launch.environment.extend(runtimes::isolate(&cache)?);
         }

@@ -51,8 +51,8 @@ pub struct Plan {
     /// version 1 has none, and all its nodes boot at 0.
     #[serde(default)]
     pub boots: Vec<u64>,
-    /// Whether the plan is of `Revision::Probes` or later. Only the reader of a trace's file uses
-    /// this field, to tell the revision.
+    /// Whether the plan is of a later revision than the first. This marks the revision of a file
+    /// before version 6, and is part of the digest in the name of a kept trace.
     #[serde(default)]
     pub is_strict: bool,
     /// For each client, the node that it talks to.
@@ -67,8 +67,7 @@ pub struct Plan {
     pub faults: Vec<PlannedFault<Fault>>,
     #[serde(default, skip_serializing_if = "Aims::is_off")]
     pub aims: Aims,
-    /// How the threads of the nodes interleave. A plan from before `Revision::Preemptions` has
-    /// none.
+    /// How the threads of the nodes interleave. A plan of the first revision has none.
     #[serde(default)]
     pub interleaving: Option<Interleaving>,
     #[serde(default)]

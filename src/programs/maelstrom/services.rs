@@ -9,7 +9,7 @@ use crate::harness::random::Random;
 use crate::maelstrom::message::{
     Address, Fields, KEY_DOES_NOT_EXIST, Message, NOT_SUPPORTED, PRECONDITION_FAILED, Service,
 };
-use crate::maelstrom::revision::Revision;
+use crate::maelstrom::revision::Behaviours;
 
 /// The most writes that a read of `seq-kv` may miss.
 const STALENESS_MAX: usize = 31;
@@ -105,15 +105,19 @@ struct Timestamped {
 struct LastWriteWins(BTreeMap<String, [Option<Timestamped>; 2]>);
 
 impl LastWriteWins {
-    fn serve(&mut self, request: &Fields<'_>, revision: Revision, random: &mut Random) -> String {
+    fn serve(
+        &mut self,
+        request: &Fields<'_>,
+        behaviours: Behaviours,
+        random: &mut Random,
+    ) -> String {
         let replicas = self.0.entry(canonical(request.text("key"))).or_default();
         if random.one_in(4) {
             let latest = replicas.iter().flatten().max().cloned();
             replicas.fill(latest);
         }
         let replica = &mut replicas[random.index(2)];
-        // Maelstrom's `lww-kv` ignores `create_if_not_exists`.
-        if replica.is_none() && request.kind() == "cas" && revision >= Revision::SelfSendLimit {
+        if replica.is_none() && request.kind() == "cas" && behaviours.lww_kv_ignores_create {
             return missing_key().response;
         }
         let effect = apply(request, replica.as_ref().map(|held| &held.value));
@@ -132,27 +136,33 @@ pub struct Services {
     lww_kv: LastWriteWins,
     /// The number of timestamps that `lin-tso` has issued, which is also the next timestamp.
     timestamps: u64,
-    /// The revision of the run's rules, which decides how `lww-kv` treats `create_if_not_exists`.
-    revision: Revision,
+    /// The behaviours of the run, which decide how `lww-kv` treats `create_if_not_exists`.
+    behaviours: Behaviours,
     random: Random,
 }
 
 impl Services {
-    pub fn new(seed: u64, revision: Revision) -> Services {
-        let (lin_kv, seq_kv, lww_kv) = Default::default();
-        let random = Random::new(seed, "services");
-        Services { lin_kv, seq_kv, lww_kv, timestamps: 0, revision, random }
+    pub fn new(seed: u64, behaviours: Behaviours) -> Services {
+        Services {
+            lin_kv: OrderedStore::default(),
+            seq_kv: OrderedStore::default(),
+            lww_kv: LastWriteWins::default(),
+            timestamps: 0,
+            behaviours,
+            random: Random::new(seed, "services"),
+        }
     }
 
     pub fn respond(&mut self, service: Service, message: &Message) -> Message {
-        let (sender, request) = (message.src, &message.fields());
+        let sender = message.src;
+        let request = &message.fields();
         let response = match service {
             Service::LinKv => self.lin_kv.serve(sender, request, self.lin_kv.revision),
             Service::SeqKv => {
                 let revision = self.seq_kv.stale_revision(sender, &mut self.random);
                 self.seq_kv.serve(sender, request, revision)
             }
-            Service::LwwKv => self.lww_kv.serve(request, self.revision, &mut self.random),
+            Service::LwwKv => self.lww_kv.serve(request, self.behaviours, &mut self.random),
             Service::LinTso if request.kind() == "ts" => {
                 self.timestamps += 1;
                 format!(r#""type":"ts_ok","ts":{}"#, self.timestamps - 1)
@@ -195,20 +205,23 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::maelstrom::revision::Revision;
 
     /// Whether the judges find that 40 random requests satisfy a consistency model.
     fn satisfies(service: Service, model: &str, seed: u64) -> bool {
-        let mut services = Services::new(seed, Revision::LATEST);
+        let mut services = Services::new(seed, Revision::LATEST.behaviours());
         let mut random = Random::new(seed, "test");
         let mut history = String::new();
         for value in 0..40 {
-            let (process, key) = (random.index(3), random.index(2));
+            let process = random.index(3);
+            let key = random.index(2);
             let (kind, function) = [("read", "get"), ("write", "put")][random.index(2)];
             let body = json!({ "type": kind, "key": key, "value": value }).to_string();
             let request =
                 Message { src: Address::Node(process), dest: Address::Service(service), body };
             let read: Option<u64> = services.respond(service, &request).fields().get("value");
-            for (phase, value) in [("invoke", (kind == "write").then_some(value)), ("ok", read)] {
+            let written = if kind == "write" { Some(value) } else { None };
+            for (phase, value) in [("invoke", written), ("ok", read)] {
                 let event = json!({
                     "process": process, "type": phase, "f": function, "key": key, "value": value,
                 });

@@ -33,7 +33,7 @@ use crate::maelstrom::message::Address;
 use crate::maelstrom::network::Network;
 use crate::maelstrom::plan::{Plan, PlannedCall};
 use crate::maelstrom::program::Program;
-use crate::maelstrom::revision::Revision;
+use crate::maelstrom::revision::Behaviours;
 use crate::maelstrom::run::{Event, MessageId, Run, Step};
 use crate::maelstrom::services::Services;
 use crate::maelstrom::workload::consumer::Offsets;
@@ -122,7 +122,7 @@ enum Pending {
 /// The state of a program's run while its plan is executed.
 struct Simulation<'a> {
     settings: &'a Settings,
-    revision: Revision,
+    behaviours: Behaviours,
     plan: &'a Plan,
     host: Host<'a>,
     network: Network<'a>,
@@ -215,18 +215,19 @@ impl Test {
         if self.settings.loses_writes() {
             host.prepare_disks();
         }
+        let behaviours = self.revision.behaviours();
         Ok(Simulation {
             settings: &self.settings,
-            revision: self.revision,
+            behaviours,
             plan,
             host,
             network: Network::new(&self.settings, plan),
-            services: Services::new(plan.seed, self.revision),
+            services: Services::new(plan.seed, behaviours),
             nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
             clients: plan.client_nodes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
             aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings))
-                .with_linux_errors(self.revision >= Revision::Writeback),
+                .with_linux_errors(behaviours.has_linux_disk_errors),
             unhit: Vec::new(),
             undecided: None,
             phase: Phase::Setup,

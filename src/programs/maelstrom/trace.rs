@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use seedbed_supervisor::Rules;
 use serde::{Deserialize, Serialize};
 
 use super::host::Mode;
 use super::plan::Plan;
 use super::program::Program;
-use super::revision::Revision;
+use super::revision::{Markers, Revision};
 use super::run::Run;
 use super::workload::response::kind;
 use super::{Test, Trace};
@@ -24,9 +23,9 @@ use crate::harness::verdict::{Outcome, Verdict};
 /// The contents of a trace's file. The plan `P` and the run `R` are borrowed to be written.
 ///
 /// Version 2 adds the boot times and names of nodes, and probes. Version 3 adds how threads
-/// interleave, version 4 the supervisor's revision, and version 5 the model of the disk. A version
-/// does not give the rules of the run: a shrunk trace has the latest version, and the rules of its
-/// original.
+/// interleave, version 4 the supervisor's revision, and version 5 the model of the disk. Version 6
+/// has the name of the revision in place of these two. A version does not give the rules of the
+/// run: a shrunk trace has the latest version, and the rules of its original.
 #[derive(Serialize, Deserialize)]
 pub struct File<P, R> {
     /// The version of the file's format.
@@ -43,10 +42,13 @@ pub struct File<P, R> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cpu_max: Option<Duration>,
     mode: Mode,
-    /// The number of the supervisor's [`Rules`]. Before version 4, it follows from the plan.
+    /// The rules of the run. A file before version 6 has only [`Markers`].
+    revision: Option<Revision>,
+    /// One of the [`Markers`], in versions 4 and 5.
+    #[serde(skip_serializing)]
     supervisor_revision: Option<u8>,
-    /// Whether the disks are those of [`Revision::Writeback`].
-    #[serde(default)]
+    /// One of the [`Markers`], in version 5.
+    #[serde(default, skip_serializing)]
     has_writeback: bool,
     /// Where the run comes from, for a heading: its seed, and whether it was shrunk.
     from: String,
@@ -58,41 +60,26 @@ pub struct File<P, R> {
     run: R,
 }
 
-fn number_of(rules: Rules) -> u8 {
-    match rules {
-        Rules::V1 => 1,
-        Rules::V2 => 2,
-        Rules::V3 => 3,
-        Rules::V4 => 4,
-        Rules::V5 => 5,
-        _ => 6,
-    }
-}
-
 impl File<Plan, Run> {
-    /// The revision under which the run was recorded. Each revision has added a field to the file,
-    /// by which it is recognised. Fails if `supervisor_revision` contradicts the other fields.
+    /// The revision under which the run was recorded. Fails if the file's markers are damaged.
     fn revision(&self) -> Result<Revision, String> {
-        let revision = match self.settings.rules {
-            _ if !self.plan.is_strict => Revision::First,
-            RulesMarker::Lenient => Revision::Probes,
-            RulesMarker::Current if self.plan.interleaving.is_none() => Revision::SelfSendLimit,
-            RulesMarker::Current if self.supervisor_revision < Some(3) => Revision::Preemptions,
-            RulesMarker::Current if self.supervisor_revision < Some(4) => Revision::SignalFiles,
-            RulesMarker::Current if !self.has_writeback => Revision::OutsideWrites,
-            RulesMarker::Current if self.supervisor_revision < Some(5) => Revision::Writeback,
-            RulesMarker::Current if self.supervisor_revision < Some(6) => Revision::TimeSlices,
-            RulesMarker::Current => Revision::ThreadLimit,
-        };
-        match self.supervisor_revision.filter(|it| *it != number_of(revision.supervisor())) {
-            Some(other) => Err(format!("the trace is damaged: it can't be of revision {other}")),
-            None => Ok(revision),
+        if let Some(revision) = self.revision {
+            return Ok(revision);
         }
+        // Another schedule of a plan of the first revision is strict and has an interleaving, but
+        // its settings still lack their marker.
+        let is_rescheduled =
+            self.settings.rules == RulesMarker::Lenient && self.plan.interleaving.is_some();
+        Revision::of_markers(Markers {
+            is_first: !self.plan.is_strict || is_rescheduled,
+            supervisor_revision: self.supervisor_revision,
+            has_writeback: self.has_writeback,
+        })
     }
 }
 
 impl Store for Test {
-    const FORMAT: Format = Format { key: "program_trace_version", version: 5 };
+    const FORMAT: Format = Format { key: "program_trace_version", version: 6 };
 
     type File = File<Plan, Run>;
     /// The digest of the program.
@@ -112,8 +99,9 @@ impl Store for Test {
             memory_max: self.limits.memory_max,
             cpu_max: self.limits.stored_cpu_max(),
             mode: self.mode,
-            supervisor_revision: Some(number_of(self.revision.supervisor())),
-            has_writeback: self.revision >= Revision::Writeback,
+            revision: Some(self.revision),
+            supervisor_revision: None,
+            has_writeback: false,
             from: trace.from.clone(),
             processor: trace.processor,
             verdict: trace.verdict.clone(),

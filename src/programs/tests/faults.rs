@@ -90,7 +90,7 @@ fn only_lww_kv_ignores_create_if_not_exists() {
 
     let mut older = folder.json("run.json");
     older["settings"].as_object_mut().unwrap().remove("rules");
-    older.as_object_mut().unwrap().remove("supervisor_revision");
+    older.as_object_mut().unwrap().remove("revision");
     folder.write("older.json", &older.to_string());
     folder.expect("replay older.json --confirm-command", 0, "from lww-kv: cas_ok");
 }

@@ -122,17 +122,20 @@ fn a_new_run_has_signalfd_and_a_stored_trace_keeps_its_rules() {
     folder.expect(&replay("new.json"), 0, "no property is violated");
 
     let mut trace = folder.json("new.json");
-    assert_eq!(std::mem::replace(&mut trace["supervisor_revision"], 5.into()), 6);
+    assert_eq!(trace.as_object_mut().unwrap().remove("revision").unwrap(), "thread-limit");
+    trace["program_trace_version"] = 5.into();
+    trace["supervisor_revision"] = 5.into();
+    trace["has_writeback"] = true.into();
     folder.write("fifth.json", &trace.to_string());
     folder.expect("shrink fifth.json --out small.json -- ./self node echo mumbles", 0, "shrunk");
-    assert_eq!(folder.json("small.json")["supervisor_revision"], 5);
+    assert_eq!(folder.json("small.json")["revision"], "time-slices");
 
     trace.as_object_mut().unwrap().remove("supervisor_revision");
     trace["program_trace_version"] = 3.into();
     folder.write("old.json", &trace.to_string());
     folder.expect(&replay("old.json"), 3, "unsupported system call `signalfd4`");
     folder.expect("shrink old.json --out small.json -- ./self node echo mumbles", 0, "shrunk");
-    assert_eq!(folder.json("small.json")["supervisor_revision"], 2);
+    assert_eq!(folder.json("small.json")["revision"], "preemptions");
     folder.expect(&replay("small.json"), 3, "unsupported system call `signalfd4`");
 
     trace["supervisor_revision"] = 9.into();

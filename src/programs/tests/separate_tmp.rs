@@ -123,10 +123,13 @@ fn a_node_has_a_separate_tmp_and_an_older_trace_keeps_its_rules() {
     folder.expect("test c.toml --seeds 0 --full --set one-file-system=true", 0, "s1 | linked");
     folder.expect("test c.toml --seeds 0 --full --save run.json", 0, "s1 | refused");
     let mut trace = folder.json("run.json");
-    trace["revision"] = "long-faults".into();
-    folder.write("old.json", &trace.to_string());
-    let replay = folder.command("replay old.json --full -- c.toml").output().unwrap();
-    assert!(String::from_utf8_lossy(&replay.stdout).contains("s1 | linked"), "{replay:?}");
+    // No release has written the last two revisions, which are read as the first.
+    for revision in ["long-faults", "writeback", "time-slices"] {
+        trace["revision"] = revision.into();
+        folder.write("old.json", &trace.to_string());
+        let replay = folder.command("replay old.json --full -- c.toml").output().unwrap();
+        assert!(String::from_utf8_lossy(&replay.stdout).contains("s1 | linked"), "{replay:?}");
+    }
 }
 
 /// At each start, the server creates a file in its folder, and then syncs a later one in `/tmp`.

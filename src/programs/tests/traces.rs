@@ -97,7 +97,7 @@ fn a_trace_of_version_1_keeps_its_boot_times_and_rules() {
     folder.expect(&test_of("g-set", options, "none"), 0, "no violation");
     let mut trace = folder.json("run.json");
     trace["program_trace_version"] = 1.into();
-    trace.as_object_mut().unwrap().remove("supervisor_revision");
+    trace.as_object_mut().unwrap().remove("revision");
     let later = ["boots", "is_strict", "interleaving", "preemptions"];
     trace["plan"].as_object_mut().unwrap().retain(|key, _| !later.contains(&key.as_str()));
     folder.write("old.json", &trace.to_string());
@@ -114,7 +114,7 @@ fn a_damaged_trace_is_refused() {
         (format!("\u{feff}{}", text.replace('\n', "\r\n")), 0, "nodes keep running"),
         (text[..text.len() / 2].to_owned(), 2, "damaged"),
         (text.replace("\"n0\"", "\"n9\""), 2, "out of range"),
-        (text.replace("version\": 5", "version\": 6"), 2, "has version 6"),
+        (text.replace("version\": 6", "version\": 7"), 2, "has version 7"),
         (text.replace("\"boots\": [", "\"boots\": [0,"), 2, "out of range"),
     ] {
         folder.write("changed.json", &changed);

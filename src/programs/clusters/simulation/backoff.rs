@@ -1,7 +1,6 @@
 //! The time that TCP and other exponential backoffs need after a long fault.
 
 use super::Simulation;
-use crate::clusters::revision::Revision;
 use crate::harness::time::{NANOSECONDS, SECOND, Time};
 
 /// The longest wait of a backoff, which is that of TCP on Linux.
@@ -11,7 +10,7 @@ impl Simulation<'_> {
     /// The time by which all that a long fault has stalled is tried again; `None` if the run has no
     /// such fault, or its recovery is fixed. A client with its own history times that by itself.
     pub(super) fn end_of_backoff(&self) -> Option<Time> {
-        if self.test.revision < Revision::LongFaults
+        if !self.test.behaviours().awaits_backoff
             || !self.cluster.has_default_recovery
             || self.cluster.has_own_histories()
         {

@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::life::Transition;
 use super::{Due, POLL_INTERVAL, Pending, Phase, Progress, Simulation};
-use crate::clusters::revision::Revision;
 use crate::clusters::run::{Call, Event};
 use crate::clusters::workload::{Callers, FinalCall};
 use crate::harness::time::{SECOND, Time};
@@ -104,20 +103,22 @@ impl Simulation<'_> {
         self.clients.values_mut().for_each(|client| client.backlog.clear());
         let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].life.is_up();
         let clients = Vec::from_iter(self.plan.clients.iter().copied().filter(is_up));
-        let has_rounds = self.test.revision >= Revision::Recovery;
+        let has_rounds = self.test.behaviours().has_final_rounds;
         let count = if has_rounds { usize::MAX } else { workload.final_readers() };
         for &node in clients.iter().take(count) {
             if !self.client(node).open.is_empty() && !self.cluster.is_self_checking(node) {
                 self.kill(node);
                 self.start(node)?;
             }
-            self.client(node).backlog.extend(workload.final_read().filter(|_| !has_rounds));
+            if !has_rounds {
+                self.client(node).backlog.extend(workload.final_read());
+            }
             self.make_next_call(node);
         }
         let made = Vec::from_iter(self.made.iter().map(|call| &call.request));
-        for round in
-            workload.final_rounds(&made, &self.test.settings).into_iter().filter(|_| has_rounds)
-        {
+        let rounds =
+            if has_rounds { workload.final_rounds(&made, &self.test.settings) } else { Vec::new() };
+        for round in rounds {
             let of = |clients: &[usize], count| Round {
                 clients: clients.to_vec(),
                 count,
@@ -259,17 +260,17 @@ impl Simulation<'_> {
     /// none of the load has succeeded, and another consumer might take the value.
     fn is_needless(&self, client: usize, call: &FinalCall) -> bool {
         let mut of_load = self.run.calls.iter().filter(|call| !call.is_final());
-        let is_older = self.test.revision < Revision::LongFaults;
+        let is_left_out = !self.test.behaviours().has_final_cas_and_dequeue;
         match call {
             FinalCall::Release => !self.clients[&client].may_hold_lock,
             FinalCall::Cas { .. } => {
-                is_older
+                is_left_out
                     || !of_load.any(|it| {
                         it.function() == "cas" && it.has_succeeded() && self.is_driven(it.client)
                     })
             }
             FinalCall::Dequeue => {
-                is_older || self.is_any_history_recorded() || !of_load.any(Call::has_dequeued)
+                is_left_out || self.is_any_history_recorded() || !of_load.any(Call::has_dequeued)
             }
             _ => false,
         }
@@ -317,8 +318,9 @@ impl Simulation<'_> {
     /// its client may make its next call.
     pub(super) fn end_final_call(&mut self, index: usize) -> Time {
         let call = &self.run.calls[index];
-        let (client, outcome) = (call.client, call.outcome());
-        if self.test.revision == Revision::First && outcome != Outcome::Ok {
+        let client = call.client;
+        let outcome = call.outcome();
+        if !self.test.behaviours().has_final_rounds && outcome != Outcome::Ok {
             let request = call.request.clone();
             self.client(client).backlog.push_back(request);
             return self.now + RETRY_DELAY;
@@ -349,7 +351,9 @@ impl Simulation<'_> {
         };
         turn.failures = if is_served { 0 } else { turn.failures + 1 };
         let mut time = self.now + RETRY_DELAY;
-        if let Some(call) = turn.preparation(outcome, may_be_empty).filter(|_| !is_served) {
+        if let Some(call) = turn.preparation(outcome, may_be_empty)
+            && !is_served
+        {
             turn.calls.push_front(call);
             turn.failures = 0;
         } else if is_served {

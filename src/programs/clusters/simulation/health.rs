@@ -11,7 +11,7 @@ use crate::clusters::cluster::Role;
 use crate::clusters::faults::Fault;
 use crate::clusters::file::OnExit;
 use crate::clusters::properties::{CHECKS_PASS, RECOVERS};
-use crate::clusters::revision::Revision;
+use crate::clusters::revision::Behaviours;
 use crate::clusters::run::Event;
 use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::one_shot;
@@ -26,11 +26,11 @@ const RESTART_DELAY: Time = SECOND;
 
 /// Whether a server has exited as one does that is asked to stop: with 0, or by SIGINT, SIGKILL or
 /// SIGTERM. A shell and the JVM then exit with 128 plus the number of the signal.
-fn is_clean(exit: &Failure, revision: Revision) -> bool {
+fn is_clean(exit: &Failure, behaviours: Behaviours) -> bool {
     match exit {
         Failure::Exited(0 | 130 | 137 | 143) | Failure::Killed(2 | 9 | 15) => true,
         // SIGHUP asks a server to reload.
-        Failure::Exited(129) | Failure::Killed(1) => revision < Revision::LongFaults,
+        Failure::Exited(129) | Failure::Killed(1) => behaviours.sighup_is_clean,
         _ => false,
     }
 }
@@ -84,7 +84,7 @@ impl Simulation<'_> {
             self.queue.cancel(timeout);
             self.end_boot(node);
             // A server that exits again and again gains no time by that.
-            if self.test.revision >= Revision::LongFaults
+            if self.test.behaviours().awaits_restarts
                 && self.run.end_of_faults().max(self.late_restart)
                     >= Some(self.machines[node].started)
             {
@@ -100,7 +100,10 @@ impl Simulation<'_> {
 
     /// Notes each server that has its port, or else all its ports, only on a loopback address.
     pub(super) fn note_servers_on_loopback(&mut self) {
-        for node in self.cluster.servers().filter(|_| self.test.revision >= Revision::Recovery) {
+        if !self.test.behaviours().notes_obstacles {
+            return;
+        }
+        for node in self.cluster.servers() {
             let port = self.cluster.nodes[node].server().and_then(|server| server.port);
             let interface = self.machines[node].interface.as_ref();
             let mut addresses = interface.map(|it| it.served_addresses()).unwrap_or_default();
@@ -164,12 +167,13 @@ impl Simulation<'_> {
     }
 
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
-        let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
+        let definition = &self.cluster.nodes[node];
+        let how = failure.to_string();
         let is_own = !failure.is_supervisor_limit();
         let may_stop =
             self.machines[node].may_stop_until >= Some(self.now) || self.has(&Fault::Stop(node));
         let is_requested =
-            is_clean(failure, self.test.revision) && (may_stop || self.awaits_undo(node));
+            is_clean(failure, self.test.behaviours()) && (may_stop || self.awaits_undo(node));
         // A signal may reach a server that has been paused since its start.
         if self.machines[node].stdout == Stdout::Libtest && is_own && !is_requested {
             return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));
@@ -210,7 +214,8 @@ impl Simulation<'_> {
             }
             OnExit::Restart => {
                 let failures = &mut self.machines[node].failures;
-                *failures = [failures[1], (*failure != Failure::Exited(0)).then_some(self.now)];
+                let latest = if *failure == Failure::Exited(0) { None } else { Some(self.now) };
+                *failures = [failures[1], latest];
                 self.await_readiness(node);
                 self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
             }
@@ -242,7 +247,8 @@ impl Simulation<'_> {
 
     /// The `Stop` for the `failure` of a node that had to keep running.
     fn stop_for_exit(&mut self, node: usize, failure: &Failure) -> Stop {
-        let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
+        let definition = &self.cluster.nodes[node];
+        let how = failure.to_string();
         let is_server = definition.server().is_some();
         let is_closure = self.machines[node].stdout == Stdout::Reports;
         let advice = advice_on_start(failure, self.cluster.front_end);
@@ -304,10 +310,13 @@ impl Simulation<'_> {
     /// Ends the run as incomplete if the supervisor has just refused a system call of `node`, since
     /// that may be the cause of the failure in `description`.
     pub(super) fn fail_if_unsupported(&mut self, node: usize, description: &str) -> Progress {
-        let is_recent = |call: &&'static str| match self.test.revision {
-            // Most servers try IPv6. One that has been ready does without it.
-            Revision::First => *call != "socket" || !self.machines[node].has_been_ready,
-            _ => self.recent_denials(node).any(|it| *it == Denied::Call(call)),
+        let is_recent = |call: &&'static str| {
+            if self.test.behaviours().blames_only_recent_refusals {
+                self.recent_denials(node).any(|it| *it == Denied::Call(call))
+            } else {
+                // Most servers try IPv6. One that has been ready does without it.
+                *call != "socket" || !self.machines[node].has_been_ready
+            }
         };
         let Some(call) = self.machines[node].unsupported_call.filter(is_recent) else {
             return Ok(());
@@ -319,7 +328,8 @@ impl Simulation<'_> {
         };
         let description = format!("{description}, after the unsupported call `{call}`{detail}");
         let others = self.recent_denials(node).filter(|denied| **denied != Denied::Call(call));
-        let (name, others) = (self.cluster.name_of(node), one_shot::denials(others));
+        let name = self.cluster.name_of(node);
+        let others = one_shot::denials(others);
         self.run.failed_node = Some(node);
         Err(Stop::Incomplete(format!("{name} {description}. {others}{SUPERVISOR_LIMIT}")))
     }

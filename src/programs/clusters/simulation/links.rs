@@ -10,7 +10,6 @@ use seedbed_support::small::by_insertion;
 use super::{Pending, Simulation, Test};
 use crate::clusters::faults::Fault;
 use crate::clusters::plan::Plan;
-use crate::clusters::revision::Revision;
 use crate::clusters::run::Event;
 use crate::clusters::targets::Link;
 use crate::clusters::traffic::{Fate, Sent};
@@ -59,9 +58,14 @@ pub struct Links<'a> {
 
 impl<'a> Links<'a> {
     pub fn new(test: &'a Test, plan: &Plan) -> Links<'a> {
-        let (settings, seed) = (&test.settings, plan.seed);
+        let settings = &test.settings;
+        let seed = plan.seed;
         let mean_latency = plan.latency.unwrap_or(settings.mean_latency());
-        let cuts = (test.revision >= Revision::Recovery).then(|| Random::new(seed, "segments"));
+        let cuts = if test.behaviours().cuts_segments {
+            Some(Random::new(seed, "segments"))
+        } else {
+            None
+        };
         Links { settings, seed, mean_latency, cuts, states: BTreeMap::new() }
     }
 

@@ -4,7 +4,6 @@ use seedbed_supervisor::local::LineCounts;
 use seedbed_support::markup::shortened;
 
 use super::{Progress, Simulation};
-use crate::clusters::revision::Revision;
 use crate::clusters::run::LogLine;
 use crate::clusters::tasks::{Leader, Search};
 use crate::harness::colours::without_colours;
@@ -60,8 +59,8 @@ impl Simulation<'_> {
     }
 
     pub(super) fn log_line(&mut self, node: usize, written: &str) {
-        let plain = (self.test.revision >= Revision::TimeSlices).then(|| without_colours(written));
-        let line = plain.as_deref().unwrap_or(written);
+        let line: &str =
+            if self.test.behaviours().strips_colours { &without_colours(written) } else { written };
         // A text that is searched for may have colour codes itself.
         let is_in_line = |text: &String| line.contains(text) || written.contains(text);
         let awaited = self.cluster.nodes[node].server().and_then(|server| server.log.as_ref());
@@ -72,7 +71,8 @@ impl Simulation<'_> {
             self.logged_leader = Some(node);
         }
         self.recorded_bytes += line.len() + size_of::<LogLine>();
-        let (text, after) = (shortened(line, LINE_MAX), Some(self.positions));
+        let text = shortened(line, LINE_MAX);
+        let after = Some(self.positions);
         self.run.logs.push(LogLine { time: self.now, node, text, after });
     }
 }

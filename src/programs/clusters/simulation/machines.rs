@@ -21,7 +21,6 @@ use crate::clusters::cluster::Role;
 use crate::clusters::faults::Fault;
 use crate::clusters::file::FileSystem;
 use crate::clusters::host::{self, Prepared};
-use crate::clusters::revision::Revision;
 use crate::clusters::run::Event;
 use crate::harness::aim::Effect;
 use crate::harness::random::Random;
@@ -92,7 +91,7 @@ pub struct Machine {
     pub ready_timeout: Option<Due>,
     /// What the standard output of the node's latest process has.
     pub stdout: Stdout,
-    /// The file for the node's assertions; `None` in the revision that has none.
+    /// The file for the node's assertions; `None` without the behaviour `has_assertions`.
     pub assertions: Option<assertions::Output>,
     /// The time up to which the node waits for further packets before it takes a step.
     pub batches_until: Time,
@@ -112,7 +111,7 @@ pub struct Machine {
 
 /// Draws the boot of a machine that has been up for some time within `uptime` at the time `now`.
 fn draw_boot(test: &Test, mut random: Random, uptime: Range<Time>, now: Time) -> Boot {
-    if test.revision == Revision::First {
+    if !test.behaviours().has_own_boots {
         return Boot::default();
     }
     let uptime = uptime.start + random.below(uptime.end - uptime.start);
@@ -130,7 +129,8 @@ impl Machine {
         seed: u64,
     ) -> std::io::Result<Machine> {
         let node = &test.cluster.nodes[index];
-        let (folder, mut namespace) = host::prepare(&test.cluster, node, folders, test.revision)?;
+        let behaviours = test.behaviours();
+        let (folder, mut namespace) = host::prepare(&test.cluster, node, folders, behaviours)?;
         let may_lose_writes =
             test.settings.loses_writes() && test.cluster.targets.nodes.contains(&index);
         let mut disk = match test.cluster.file_system {
@@ -138,24 +138,26 @@ impl Machine {
             FileSystem::Posix => Disk::new(&folder)?,
             FileSystem::Journaled => Disk::new(&folder)?.with_journaled_names(),
         };
-        if may_lose_writes && test.revision >= Revision::Recovery {
+        if may_lose_writes && behaviours.power_loss_covers_tmp {
             let tmp = folder.with_file_name(host::TMP);
-            disk = if host::has_separate_tmp(&test.cluster, test.revision) {
+            disk = if host::has_separate_tmp(&test.cluster, behaviours) {
                 disk.with_separate_tmp(&tmp)?
             } else {
                 disk.with_directory(&tmp)?
             };
+        }
+        if may_lose_writes && behaviours.power_loss_covers_mappings {
             disk = disk.with_mapped_pages();
         }
-        if test.revision >= Revision::Writeback {
+        if behaviours.has_sector_writeback {
             disk = disk.with_sector_writeback();
         }
-        if test.revision >= Revision::LongFaults {
+        if behaviours.disk_ignores_files_in_memory {
             disk = disk.with_files_in_memory(host::is_in_memory);
         }
         let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
         let mut assertions = None;
-        if test.revision >= Revision::Recovery {
+        if behaviours.has_assertions {
             assertions = Some(assertions::Output::create(&folder)?);
             namespace = namespace.with_report_file(assertions::real_path(&folder))?;
         }
@@ -241,9 +243,9 @@ impl Simulation<'_> {
     /// Whether threads lag and syncs are slow at random. In one round, only the plan's preemptions
     /// delay a thread, so that a report shows all that a race needs.
     fn has_jitter(&self) -> bool {
-        let revision = self.test.revision;
-        revision >= Revision::Recovery
-            && !(revision >= Revision::TimeSlices
+        let behaviours = self.test.behaviours();
+        behaviours.has_jitter
+            && !(behaviours.one_round_lacks_jitter
                 && self.test.is_one_round()
                 && self.cluster.servers().is_empty())
     }
@@ -255,7 +257,8 @@ impl Simulation<'_> {
         }
         let is_kept_down = self.has(&Fault::Crash(node)) || self.has(&Fault::Stop(node));
         let has_jitter = self.has_jitter();
-        let (machine, definition) = (&mut self.machines[node], &self.cluster.nodes[node]);
+        let machine = &mut self.machines[node];
+        let definition = &self.cluster.nodes[node];
         let seed = digest_of(&(self.plan.seed, node as u64, machine.starts));
         machine.interface.get_or_insert_with(|| Interface::new(definition.address, seed));
         let reboot =
@@ -265,13 +268,14 @@ impl Simulation<'_> {
             return Ok(());
         }
         let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
-        let upgrade =
-            definition.upgrade().filter(|_| machine.starts > 0 && self.phase != Phase::Startup);
+        let may_upgrade = machine.starts > 0 && self.phase != Phase::Startup;
+        let upgrade = if may_upgrade { definition.upgrade() } else { None };
         let is_upgrade = upgrade.is_some() && !std::mem::replace(&mut machine.is_upgraded, true);
         let program = task.map(|task| &task.program).or(upgrade).unwrap_or(&definition.program);
-        let (limits, revision) = (self.test.limits, self.test.revision);
+        let limits = self.test.limits;
+        let behaviours = self.test.behaviours();
         let mut launch =
-            self.commands.launch(self.cluster, (node, program), &machine.folder, revision);
+            self.commands.launch(self.cluster, (node, program), &machine.folder, behaviours);
         (launch.seed, launch.memory_max, launch.cpu_max) =
             (seed, limits.memory_max, limits.of_step(true));
         let devices = Devices {
@@ -361,21 +365,22 @@ impl Simulation<'_> {
         self.aimer.begin_step(self.now, self.may_strike(node));
         let machine = &mut self.machines[node];
         machine.wake = None;
-        let Some(process) = machine.life.process_mut().filter(|_| is_running) else {
+        if !is_running {
             return Ok(());
-        };
+        }
+        let Some(process) = machine.life.process_mut() else { return Ok(()) };
         let coverage = self.coverage.get_mut(&self.cluster.nodes[node].group);
-        let output = match coverage.filter(|_| self.cluster.preempted_nodes().contains(&node)) {
-            Some(coverage) => {
+        let output = match coverage {
+            Some(coverage) if self.cluster.preempted_nodes().contains(&node) => {
                 let is_starting = self.phase == Phase::Startup;
                 process.set_cpu_max(self.test.limits.of_step(is_starting) + COVERAGE_TIME);
                 process.step_with_coverage(self.now * NANOSECONDS, coverage)
             }
-            None => process.step(self.now * NANOSECONDS),
+            _ => process.step(self.now * NANOSECONDS),
         };
         (machine.unsupported_call, machine.denials) = (output.unsupported_call, output.denials);
         machine.retried_call = output.retried_call;
-        if self.test.revision >= Revision::Recovery && !output.refused_calls.is_empty() {
+        if self.test.behaviours().notes_obstacles && !output.refused_calls.is_empty() {
             let names = output.refused_calls.into_iter().map(str::to_owned);
             self.run.refused.entry(node).or_default().extend(names);
         }

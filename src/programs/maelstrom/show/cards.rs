@@ -24,7 +24,7 @@ pub fn fields(
     logged: &[Vec<&str>],
 ) -> Vec<Vec<Field>> {
     // A trace has no states. But the services' states follow from the seed and their requests.
-    let mut services = Services::new(plan.seed, test.revision);
+    let mut services = Services::new(plan.seed, test.revision.behaviours());
     let mut shown = BTreeMap::new();
     let mut all = Vec::new();
     for (index, step) in run.steps.iter().enumerate() {

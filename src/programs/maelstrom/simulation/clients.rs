@@ -12,7 +12,6 @@ use crate::harness::time::{MILLISECOND, SECOND, Time};
 use crate::harness::verdict::Outcome;
 use crate::maelstrom::message::{Address, Message};
 use crate::maelstrom::plan::PlannedCall;
-use crate::maelstrom::revision::Revision;
 use crate::maelstrom::run::{Call, End, Event, MessageId};
 use crate::maelstrom::workload::consumer::Consumer;
 use crate::maelstrom::workload::response;
@@ -134,10 +133,12 @@ impl Simulation<'_> {
             self.note_answer(self.plan.client_nodes[to.client], call);
         }
         let caller = &self.clients[to.client];
-        let Some(call) = caller.open.filter(|_| caller.last_msg_id == to.msg_id) else {
+        if caller.last_msg_id != to.msg_id {
             return Ok(());
-        };
-        let (request, response) = (&self.run.calls[call].request, self.run.message(id));
+        }
+        let Some(call) = caller.open else { return Ok(()) };
+        let request = &self.run.calls[call].request;
+        let response = self.run.message(id);
         let fields = response.fields();
         let malformed = |why: String| {
             let description =
@@ -146,7 +147,7 @@ impl Simulation<'_> {
         };
         let workload = self.settings.workload;
         let outcome = response::outcome(workload, request, &fields).map_err(malformed)?;
-        if self.revision >= Revision::Probes {
+        if self.behaviours.refuses_unknown_fields {
             response::check_fields(workload, response::kind(request), &fields)
                 .map_err(malformed)?;
         }

@@ -16,7 +16,6 @@ use crate::harness::text::excerpt;
 use crate::harness::time::{SECOND, Time};
 use crate::harness::verdict::{Stop, Violation};
 use crate::maelstrom::message::{Address, Message};
-use crate::maelstrom::revision::Revision;
 use crate::maelstrom::run::{Event, MessageId};
 use crate::maelstrom::workload::response::check_fields;
 
@@ -155,7 +154,7 @@ impl Simulation<'_> {
             return Err(self.violation(INITIALIZES, node, &description));
         }
         // Maelstrom has no schema for `init_ok`.
-        if setup == Setup::Topology && self.revision >= Revision::Probes {
+        if setup == Setup::Topology && self.behaviours.refuses_unknown_fields {
             check_fields(self.settings.workload, setup.name(), &response.fields()).map_err(
                 |why| self.violation(WELL_FORMED, node, &format!("{description}, but {why}")),
             )?;

@@ -11,7 +11,6 @@ use crate::harness::text::excerpt;
 use crate::harness::time::NANOSECONDS;
 use crate::harness::verdict::{STAYS_UP, Stop, WITHIN_LIMITS};
 use crate::maelstrom::message::{Address, Message};
-use crate::maelstrom::revision::Revision;
 use crate::maelstrom::run::MessageId;
 
 /// The most messages that may be in flight at a time.
@@ -42,13 +41,13 @@ impl Simulation<'_> {
         let step = self.current_step();
         self.recorded_bytes += output.stderr.len();
         let log = &mut self.run.steps[step].stderr;
-        match self.revision >= Revision::TimeSlices {
+        match self.behaviours.strips_colours {
             true => self.nodes[node].colours.append(&output.stderr, log),
             false => *log += &output.stderr,
         }
         self.run.steps[step].switches.append(&mut output.switches);
         let first_sent = self.run.steps[step].sent.len();
-        if output.failure.is_some() && self.revision >= Revision::SignalFiles {
+        if output.failure.is_some() && self.behaviours.logs_last_words {
             self.take_last_words(&mut output);
         }
         for line in &output.stdout {
@@ -67,7 +66,7 @@ impl Simulation<'_> {
                 format!("floods the network: over {IN_FLIGHT_MAX} messages are in flight");
             return Err(self.violation(WITHIN_LIMITS, node, &description));
         }
-        if self.revision >= Revision::SelfSendLimit
+        if self.behaviours.limits_self_sends
             && self.self_sends.are_endless(&self.run, node, first_sent)
         {
             let description = format!(
@@ -91,7 +90,7 @@ impl Simulation<'_> {
     /// line explains the exit.
     pub(super) fn take_last_words(&mut self, output: &mut Output) {
         let mut last_words = output.stdout.pop_if(|line| self.parse(line).is_err());
-        if self.revision >= Revision::TimeSlices {
+        if self.behaviours.strips_colours {
             last_words = last_words.as_deref().map(without_colours);
         }
         let step = self.current_step();

@@ -8,7 +8,6 @@
 use super::{KEEPS_ANSWERING, Pending, Progress, RECOVERY, Simulation};
 use crate::harness::time::{self, Time};
 use crate::harness::verdict::{Stop, Violation};
-use crate::maelstrom::revision::Revision;
 use crate::maelstrom::run::{Call, Event};
 use crate::maelstrom::workload::response::kind;
 use crate::maelstrom::workload::{self, Operation};
@@ -44,7 +43,7 @@ impl Simulation<'_> {
     /// not ready, as after a restart at the end of the load.
     pub(super) fn awaits_answers(&self) -> bool {
         // A cut silences the nodes on purpose.
-        self.revision >= Revision::Probes
+        self.behaviours.probes_silent_nodes
             && self.plan.cut.is_none()
             && self.nodes.iter().any(|node| !node.unanswered.is_empty() || !node.is_ready())
     }
