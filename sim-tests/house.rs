@@ -4,6 +4,7 @@ mod code_size;
 mod facade;
 mod imports;
 mod nightly_script;
+mod revisions;
 mod tokens;
 
 use std::collections::BTreeSet;
