@@ -299,7 +299,7 @@ fn a_simulated_failure_is_replayed() {
 #[test]
 fn a_shell_gets_its_completions() {
     let script = String::from_utf8(seedbed(&["completions", "bash"]).stdout).expect("it is text");
-    assert!(script.contains("complete -F _seedbed") && script.contains("--until-failure"));
+    assert!(script.contains("complete -F _seedbed") && script.contains("--fail-fast"));
     let folder = temporary();
     let file = folder.path().join("seedbed.bash");
     std::fs::write(&file, script).expect("it can be written");
@@ -501,13 +501,13 @@ fn a_trace_is_exported() {
     }
 }
 
-/// `--save` without a file shrinks the failure, and adds it to the corpus of the current folder.
+/// `--keep` shrinks the failure, and adds it to the corpus of the current folder.
 #[test]
 #[ignore = "slow"]
 fn a_failure_is_saved() {
     let folder = temporary();
     let kept = command(&["simulate", "lease-lock/save-after-send", "--seeds", "0..200"])
-        .args(["--until-failure", "--save"])
+        .args(["--fail-fast", "--keep"])
         .current_dir(folder.path())
         .output()
         .expect("seedbed runs");

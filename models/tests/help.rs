@@ -193,6 +193,30 @@ fn every_command_is_in_one_group() {
 }
 
 #[test]
+fn the_short_help_leaves_out_the_commands_for_reports() {
+    let short = help(&["-h"]);
+    for name in commands() {
+        let is_for_reports = ["run", "bugs", "models", "cover", "reduce"].contains(&name.as_str());
+        assert_eq!(short.contains(&format!("\n  {name}  ")), !is_for_reports, "{name}:\n{short}");
+    }
+    assert_eq!(help(&["help"]), help(&["--help"]));
+}
+
+#[test]
+fn no_help_shows_a_former_spelling() {
+    let former = [
+        ("check", &["--threads", "--max-bytes", "--max-states"][..]),
+        ("simulate", &["--threads", "--until-failure", "--check-determinism", "--save ["]),
+        ("shrink", &["--threads", "--max-states"]),
+        ("workload", &["--keys", "--writes-per-key", "--max-steps"]),
+    ];
+    for (name, options) in former {
+        let text = help(&[name, "--help"]);
+        assert!(!options.iter().any(|option| text.contains(option)), "{text}");
+    }
+}
+
+#[test]
 fn the_options_of_check_are_in_groups() {
     let text = help(&["check", "-h"]);
     let groups = ["What to test", "Output", "Limits", "The search", "Large state spaces"];

@@ -13,7 +13,8 @@ fn workload(arguments: &str) -> std::process::Output {
 
 #[test]
 fn the_command_prints_the_operations_of_the_library() {
-    let arguments = "rw-register --count 50 --seed 9 --keys 2 --writes-per-key 3 --max-steps 5";
+    let arguments =
+        "rw-register --count 50 --seed 9 --key-count 2 --max-writes-per-key 3 --max-txn-length 5";
     let mut expected = Workload::new(Kind::RwRegister, 50);
     expected.seed = 9;
     [expected.keys, expected.writes_per_key, expected.max_steps] =
@@ -30,11 +31,11 @@ fn the_command_prints_the_operations_of_the_library() {
 fn an_option_without_a_meaning_is_refused() {
     for (arguments, reason) in [
         ("queue", "list-append"),
-        ("list-append --keys 0", "--keys"),
-        ("bank --keys 1", "two accounts"),
-        ("bank --max-steps 2", "`--max-steps` does not apply"),
-        ("set --keys 2", "`--keys` does not apply"),
-        ("set --writes-per-key 2", "`--writes-per-key` does not apply"),
+        ("list-append --key-count 0", "--key-count"),
+        ("bank --key-count 1", "two accounts"),
+        ("bank --max-txn-length 2", "`--max-txn-length` does not apply"),
+        ("set --key-count 2", "`--key-count` does not apply"),
+        ("set --max-writes-per-key 2", "`--max-writes-per-key` does not apply"),
     ] {
         let output = workload(arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments}");

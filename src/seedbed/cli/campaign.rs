@@ -93,14 +93,14 @@ pub(crate) fn of_run(
     scenarios: &[&AnyScenario],
     options: &Run,
 ) -> Result<Vec<SimulationReport>, UsageError> {
-    let Some(budget) = options.budget else { return Ok(Vec::new()) };
+    let Some(budget) = options.time.budget else { return Ok(Vec::new()) };
     let mut shares = TimeShares::new(budget, scenarios.len());
     let mut reports = Vec::new();
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
         let mut report = shares.spend(|share| {
-            let campaign = Campaign::lasting(share).first_seed(options.seeds.start);
-            let mut campaign = campaign.jobs(options.many.jobs);
-            campaign.options.progress = !options.many.json;
+            let campaign = Campaign::lasting(share).first_seed(options.range.seeds.start);
+            let mut campaign = campaign.jobs(options.many.threads.count());
+            campaign.options.progress = !options.many.output.json;
             scenario.run_campaign(&campaign)
         })?;
         let mut line = format!("{}: campaign of seeds {:?}", scenario.name, report.seeds);
@@ -123,7 +123,7 @@ pub(crate) fn of_run(
             }
             (None, _) => line = report.to_string(),
         }
-        if !options.many.json {
+        if !options.many.output.json {
             say!("{line}");
         }
         reports.push(report);

@@ -27,6 +27,8 @@ const OTHER_STATES_MAX: usize = 500_000;
 /// The time of `--novelty` without another limit.
 const NOVELTY_TIME: Duration = Duration::from_secs(60);
 
+const MEGABYTE: f64 = (1 << 20) as f64;
+
 pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
     let status = all(catalogue, options);
     if options.scale.started { status.or(Ok(2)) } else { status }
@@ -43,12 +45,15 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         )));
     }
     let from = options.from.as_deref().map(Trace::read).transpose()?;
-    let focused = focus::scenarios(&scenarios, options.property.as_deref())?;
+    let focused = focus::scenarios(&scenarios, options.focus.property.as_deref())?;
 
     let mut scenarios = Vec::from_iter(&focused);
-    let (alone, is_first) = (scenarios.len() == 1, options.scale.process.unwrap_or(0) == 0);
-    may_save("--save", options.save.as_deref().filter(|_| is_first), alone)?;
-    may_save("--html", options.html.as_deref().filter(|_| is_first), alone)?;
+    let alone = scenarios.len() == 1;
+    let is_first = options.scale.process.unwrap_or(0) == 0;
+    if is_first {
+        may_save("--save", options.save.as_deref(), alone)?;
+        may_save("--html", options.page.html.as_deref(), alone)?;
+    }
     refuse_options_of_other_engines(options)?;
     scenarios.retain(|scenario| alone || scenario.checkable());
     if let Some(file) = &from {
@@ -62,7 +67,7 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         None => process::interrupted(),
     };
     let mut reports: Vec<Report> = Vec::new();
-    let mut shares = options.budget.map(|budget| TimeShares::new(budget, scenarios.len()));
+    let mut shares = options.time.budget.map(|budget| TimeShares::new(budget, scenarios.len()));
     for scenario in scenarios.iter().take_while(|_| !stops()) {
         let search = |time| one(scenario, from.as_ref(), (options, time), scale);
         let report = match &mut shares {
@@ -77,19 +82,22 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     if !is_first {
         return Ok(status);
     }
-    if options.json {
+    if options.output.json {
         print_json(&reports);
     } else {
         for (scenario, report) in scenarios.iter().zip(&reports) {
-            let text =
-                if options.quiet { report.to_string() } else { scenario.shown_check(report) };
-            print_report(&text, report.agreement, options.quiet);
+            let text = if options.brevity.quiet {
+                report.to_string()
+            } else {
+                scenario.shown_check(report)
+            };
+            print_report(&text, report.agreement, options.brevity.quiet);
         }
     }
     if !is_whole && failure().is_none() {
         return interrupted(reports.len(), scenarios.len(), "scenario", UNCHECKED);
     }
-    if let ([report], false) = (&reports[..], options.json || options.quiet)
+    if let ([report], false) = (&reports[..], options.output.json || options.brevity.quiet)
         && let Some(next) = next_after_check(catalogue, report, options)
     {
         verbatim!("  next: {next}");
@@ -143,17 +151,23 @@ fn finished(
     if let Some((path, shown)) = options.save.as_ref().zip(shown.as_ref()) {
         save(path, shown)?;
     }
-    export::html(options.html.as_deref(), scenario, shown.as_ref())?;
-    if let Some(file) = file.filter(|_| options.json) {
+    export::html(options.page.html.as_deref(), scenario, shown.as_ref())?;
+    if options.output.json
+        && let Some(file) = file
+    {
         report.notes.extend(scenario.also_violated(&file));
     }
     if options.from.is_none() {
-        let states_max = options.max_states.unwrap_or(usize::MAX).min(OTHER_STATES_MAX);
+        let states_max = options.limit.max_states.unwrap_or(usize::MAX).min(OTHER_STATES_MAX);
         let others = scenario.other_properties(&report, states_max);
-        let hint = (!others.is_empty()).then(|| "`--property NAME` checks one".to_owned());
-        report.notes.extend(others.into_iter().chain(hint));
+        if !others.is_empty() {
+            report.notes.extend(others);
+            report.notes.push("`--property NAME` checks one".to_owned());
+        }
     }
-    if let Some(seed) = options.seed.filter(|_| report.novelty.is_none()) {
+    if report.novelty.is_none()
+        && let Some(seed) = options.seed
+    {
         let simulate = simulation(scenario, options);
         let simulate = simulate.unwrap_or(format!("{} simulate {}", program(), scenario.name));
         report.notes.push(format!(
@@ -167,8 +181,8 @@ fn finished(
 
 /// All cores, unless the result may depend on the threads, or something else needs the cores.
 fn default_threads(options: &Check) -> usize {
-    let is_limited = options.max_bytes.is_some() || process::threads_max() < usize::MAX;
-    let shares_cores = options.budget.is_some() || options.scale.processes > 1;
+    let is_limited = options.bytes_max().is_some() || process::threads_max() < usize::MAX;
+    let shares_cores = options.time.budget.is_some() || options.scale.processes > 1;
     if options.engine.search() != Search::Compact || is_limited || shares_cores {
         1
     } else {
@@ -179,13 +193,13 @@ fn default_threads(options: &Check) -> usize {
 fn how(options: &Check) -> CheckOptions {
     CheckOptions {
         search: options.engine.search(),
-        threads: options.threads.unwrap_or_else(|| default_threads(options)),
-        states_max: options.max_states,
+        threads: options.threads.jobs.unwrap_or_else(|| default_threads(options)),
+        states_max: options.limit.max_states,
         depth_max: options.max_depth,
-        bytes_max: options.max_bytes,
+        bytes_max: options.bytes_max(),
         fingerprints: options.fingerprints,
         reduce: options.reduce.unwrap_or_default(),
-        progress: !options.json && options.scale.process.unwrap_or(0) == 0,
+        progress: !options.output.json && options.scale.process.unwrap_or(0) == 0,
         ..CheckOptions::default()
     }
 }
@@ -208,20 +222,30 @@ fn joined(
         return Err(UsageError("`--place-by` needs `--processes`".to_owned()));
     }
     let Some((_, flag)) = flags.into_iter().find(|it| it.0) else { return Ok(None) };
-    let symbolic = (options.engine.engine() == Engine::Symbolic).then_some("the symbolic search");
-    if let Some(refused) = symbolic.or(how(options).refuses_scale()) {
+    let refused = match options.engine.engine() {
+        Engine::Symbolic => Some("the symbolic search"),
+        _ => how(options).refuses_scale(),
+    };
+    if let Some(refused) = refused {
         return Err(UsageError(format!("{refused} does not work with `{flag}`")));
     } else if scenarios.len() > 1 && (flags[0].0 || flags[1].0) {
         return Err(UsageError(format!("`{flag}` needs a single scenario: name one variant")));
     }
     let search = in_words(scenarios, from, options)?;
+    let mut limits = String::new();
+    if let Some(most) = options.limit.max_states {
+        limits += &format!(", up to {most} transitions");
+    }
+    if let Some(most) = options.max_depth {
+        limits += &format!(", up to {most} levels");
+    }
     // With collapsed states, process 0 searches again for a lasso, so all processes must agree.
-    let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
-    let limits = [(options.max_states, "transitions"), (options.max_depth, "levels")];
-    let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
-    let placed = (!scale.place_by.is_empty())
-        .then(|| format!(", placed by {:?}", BTreeSet::from_iter(&scale.place_by)));
-    let limits = String::from_iter(limits.into_iter().chain([collapsed, placed]).flatten());
+    if scale.collapse {
+        limits += ", collapsed";
+    }
+    if !scale.place_by.is_empty() {
+        limits += &format!(", placed by {:?}", BTreeSet::from_iter(&scale.place_by));
+    }
     Processes::join(scale, &search, &limits).map(Some)
 }
 
@@ -233,8 +257,10 @@ fn in_words(
     options: &Check,
 ) -> Result<String, UsageError> {
     let world = |it: &&AnyScenario| {
-        let (settings, _) = it
-            .checked_with(from.map_or(&it.small_settings(), |file| &file.settings), &options.set)?;
+        let (settings, _) = it.checked_with(
+            from.map_or(&it.small_settings(), |file| &file.settings),
+            &options.assignments.set,
+        )?;
         match options.scale.place_by.iter().find(|node| **node >= settings.nodes as usize) {
             Some(node) => Err(UsageError(format!("`--place-by`: {} has no node n{node}", it.name))),
             None => Ok(settings),
@@ -243,9 +269,9 @@ fn in_words(
     let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
     let world = match (scenarios, &worlds[..]) {
         ([scenario], [world]) => format!("{} ({})", scenario.name, world.stored_text()),
-        _ => format!("{}{}", options.scenarios.join(" "), repeated(&options.set)),
+        _ => format!("{}{}", options.scenarios.join(" "), repeated(&options.assignments.set)),
     };
-    let world = world + &focus::repeated(options.property.as_deref());
+    let world = world + &focus::repeated(options.focus.property.as_deref());
     let from = from.map(|file| format!(" --from the trace {:08x}", digest_of(&file.trace) >> 32));
     let is_full = scenarios.iter().all(|scenario| scenario.in_full);
     let reduce = options.reduce.unwrap_or(if is_full { Reduce::None } else { Reduce::default() });
@@ -266,7 +292,7 @@ fn one(
         scenario = scenario.without_own_reduction();
     }
     let world = &from.map_or_else(|| scenario.small_settings(), |file| file.settings.clone());
-    let (settings, mut left_out) = scenario.checked_with(world, &options.set)?;
+    let (settings, mut left_out) = scenario.checked_with(world, &options.assignments.set)?;
     let mut steps = None;
     let mut kept = None;
     if let Some(file) = from {
@@ -283,8 +309,9 @@ fn one(
     }
     let steps = steps.as_deref();
     let mut report = if options.novelty {
-        let time = time.or(options.max_states.is_none().then_some(NOVELTY_TIME));
-        let threads = if options.max_states.is_some() { 1 } else { cores() };
+        let is_counted = options.limit.max_states.is_some();
+        let time = if is_counted { time } else { time.or(Some(NOVELTY_TIME)) };
+        let threads = if is_counted { 1 } else { cores() };
         let budget = Novelty { time, ..novelty(options, threads) };
         scenario.search_by_novelty_from((&settings, steps.unwrap_or_default()), budget)?
     } else {
@@ -322,7 +349,8 @@ fn searched(
     }
     let start = (settings, steps.unwrap_or(&scenario.guide));
     let search = || scenario.model_check_with_tries(start, how(options), scale);
-    let (begin, budget) = (Instant::now(), novelty(options, cores()));
+    let begin = Instant::now();
+    let budget = novelty(options, cores());
     let report = match time {
         Some(time) => {
             let idle_cores = cores().saturating_sub(how(options).threads * options.scale.processes);
@@ -343,7 +371,7 @@ fn novelty(options: &Check, threads: usize) -> Novelty {
         time: None,
         transitions: states_max.map(|count| count as u64),
         seed: options.seed.unwrap_or_default(),
-        threads: options.threads.unwrap_or(threads),
+        threads: options.threads.jobs.unwrap_or(threads),
         bytes_max,
         progress,
         yields_memory: false,
@@ -356,8 +384,8 @@ fn repeating(found: NoveltySummary, is_guided: bool, options: &Check) -> String 
     if options.novelty || options.from.is_some() || !is_guided {
         return format!(" --novelty --seed {} --max-transitions {}", found.seed, found.transitions);
     }
-    let time = options.budget.map(|time| format!(" --for {}ms", time.as_millis()));
-    let bytes = options.max_bytes.map(|bytes| format!(" --max-bytes {bytes}"));
+    let time = options.time.budget.map(|time| format!(" --for {}ms", time.as_millis()));
+    let bytes = options.bytes_max().map(|bytes| format!(" --memory {}M", bytes as f64 / MEGABYTE));
     let seed = options.seed.unwrap_or_default();
     format!(" --seed {seed}{}{}", time.unwrap_or_default(), bytes.unwrap_or_default())
 }
@@ -367,25 +395,28 @@ fn simulation(scenario: &AnyScenario, options: &Check) -> Option<String> {
     let simulated = |setting: &&String| {
         SettingRow::named(setting).is_none_or(|row| !row.group.is_for_searches())
     };
-    let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
+    let set: Vec<String> = options.assignments.set.iter().filter(simulated).cloned().collect();
     scenario.simulated_with(&set).ok()?;
-    let property = focus::repeated(options.property.as_deref());
+    let property = focus::repeated(options.focus.property.as_deref());
     Some(format!("{} simulate {}{}{property}", program(), scenario.name, repeated(&set)))
 }
 
 /// The command to suggest after a check.
 fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check) -> Option<String> {
-    let (name, set, program) = (&report.scenario, repeated(&options.set), program());
+    let name = &report.scenario;
+    let set = repeated(&options.assignments.set);
+    let program = program();
     let from = options.from.as_ref().map(|file| format!(" --from {}", file.display()));
-    let set = set + &from.unwrap_or_default() + &focus::repeated(options.property.as_deref());
+    let set = set + &from.unwrap_or_default() + &focus::repeated(options.focus.property.as_deref());
     let is_guided = named(catalogue, name).is_some_and(AnyScenario::is_guided);
     let by_novelty = report.novelty.map(|found| repeating(found, is_guided, options));
     // The limit decides when the last try of a long search is made.
     let is_of_try = report.walk_seed.is_some()
         || report.novelty.is_some() && is_guided && !options.novelty && options.from.is_none();
-    let limit =
-        options.max_states.filter(|_| is_of_try).map(|it| format!(" --max-transitions {it}"));
-    let by_novelty = by_novelty.unwrap_or_default() + &limit.unwrap_or_default();
+    let mut by_novelty = by_novelty.unwrap_or_default();
+    if is_of_try && let Some(limit) = options.limit.max_states {
+        by_novelty += &format!(" --max-transitions {limit}");
+    }
     match (&report.verdict, &options.save) {
         (CheckOutcome::Holds, _) => simulation(named(catalogue, name)?, options),
         (CheckOutcome::Violated(_), Some(file)) => {
@@ -395,10 +426,10 @@ fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check)
             "{program} check {name}{set}{by_novelty} --save failure.json; {program} replay \
              failure.json"
         )),
-        (CheckOutcome::Incomplete { .. }, _) => {
+        (CheckOutcome::Incomplete { .. }, _) if !process::interrupted() => {
             let scenario = named(catalogue, name)?;
             let again = Remedies::of(scenario, report, options).command();
-            again.or_else(|| simulation(scenario, options)).filter(|_| !process::interrupted())
+            again.or_else(|| simulation(scenario, options))
         }
         _ => None,
     }

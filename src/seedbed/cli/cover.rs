@@ -16,8 +16,8 @@ pub fn cover(catalogue: &[AnyScenario], options: &Cover) -> Status {
     let scenarios = chosen(catalogue, &options.many.globs)?;
     let work = |n: usize| ScenarioCoverage::measure(scenarios[n], options.seeds);
     let count = scenarios.len();
-    let progress = Progress::start("scenarios", Some(count as u64), !options.many.json);
-    let found = in_order::all_with_progress(options.many.jobs, count, &progress, work);
+    let progress = Progress::start("scenarios", Some(count as u64), !options.many.output.json);
+    let found = in_order::all_with_progress(options.many.threads.count(), count, &progress, work);
     drop(progress);
     let coverage: Vec<_> = found.into_iter().collect::<Result<_, _>>()?;
     if coverage.len() < count {

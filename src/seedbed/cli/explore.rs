@@ -28,8 +28,9 @@ pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
         let file = Trace::read(Path::new(&options.what))?;
         (of_saved_trace(catalogue, &file)?.opening_of(&file, "the trace")?, listener?)
     } else {
-        let (scenario, listener) = (one(catalogue, &options.what)?, listener?);
-        let opening = match options.seed {
+        let scenario = one(catalogue, &options.what)?;
+        let listener = listener?;
+        let opening = match options.run.seed {
             Some(seed) => of_seed(scenario, seed, options)?,
             None => of_search(scenario, options)?,
         };
@@ -46,9 +47,10 @@ pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
 
 /// The counterexample of `check`, or the start if a search within the limit finds none.
 fn of_search(scenario: &AnyScenario, options: &Explore) -> Result<Opening, UsageError> {
-    let (settings, left_out) = scenario.checked_with(&scenario.small_settings(), &options.set)?;
+    let (settings, left_out) =
+        scenario.checked_with(&scenario.small_settings(), &options.assignments.set)?;
     left_out.iter().for_each(|note| warn!("{note}"));
-    let states_max = Some(options.max_states);
+    let states_max = Some(options.transitions_max());
     let how = CheckOptions { states_max, progress: true, ..CheckOptions::default() };
     let report = scenario.model_check(&settings, how)?;
     let guided = if scenario.guide.is_empty() { "" } else { " that follows the scenario's guide" };
@@ -67,8 +69,7 @@ fn of_search(scenario: &AnyScenario, options: &Explore) -> Result<Opening, Usage
 
 /// The run of a seed, which is shrunk if it fails.
 fn of_seed(scenario: &AnyScenario, seed: u64, options: &Explore) -> Result<Opening, UsageError> {
-    let Explore { runner, sampling, .. } = *options;
-    let file = Seed { seed, runner, sampling, assignments: &options.set }.trace(scenario)?;
+    let file = Seed::new(seed, options.run, &options.assignments.set).trace(scenario)?;
     if file.violation.is_some() && !options.no_shrink {
         match scenario.shrink_trace(&file, QUICK_SHRINKING) {
             Ok(shrunk) if shrunk.best().shrunk => {

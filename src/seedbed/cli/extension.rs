@@ -48,7 +48,7 @@ impl Default for Extension {
 
 /// Parses the value of `--shard` into an index and the number of shards.
 pub fn shard(text: &str) -> Result<(usize, usize), String> {
-    Shard::parse(text).map(|shard| (shard.index, shard.of))
+    seedbed_support::parse::parse_shard(text)
 }
 
 /// The part of a range of seeds that belongs to a shard.

@@ -18,25 +18,26 @@ use crate::process::check_resources;
 use super::args::Judge;
 use super::{Status, UsageError, long_values, print};
 
-/// The default timeout in seconds, and what each megabyte of the history adds to it.
-const TIMEOUT: u32 = 10;
+/// The default timeout, and what each megabyte of the history adds to it.
+const TIMEOUT: Duration = Duration::from_secs(10);
 const TIME_PER_MEGABYTE: Duration = Duration::from_secs(1);
 
 /// Judges a history against the chosen models, and writes the requested files.
 pub fn judge(options: &Judge) -> Status {
-    let Judge { svg, html, edn, keys, nil_reads, untimed, budget, memory, .. } = options.clone();
+    let Judge { svg, html, edn, keys, nil_reads, untimed, budget, .. } = options.clone();
+    let memory = options.space.memory;
     let mut models: Vec<&str> = options.model.iter().map(|name| name.trim()).collect();
     if models.is_empty() {
         models.push(default_model(&options.object));
     }
     let format = options.format.as_deref().map(format_named).transpose()?;
-    let time = u64::from(options.timeout.unwrap_or(TIMEOUT));
+    let time = options.timeout.unwrap_or(TIMEOUT);
     let mut request = Request::new(&options.files, &models);
     request.options = Options {
         reading: Reading { format, keys, nil_reads, initial: None },
         initial: options.initial.as_deref().map(initial).transpose()?,
         budget: budget.unwrap_or(UNLIMITED),
-        time: (time > 0).then(|| Duration::from_secs(time)),
+        time: if time.is_zero() { None } else { Some(time) },
         assumptions: Assumptions { untimed, guards: options.guard.iter().cloned().collect() },
         outputs: Outputs { svg, html, edn },
     };
@@ -56,7 +57,7 @@ pub fn judge(options: &Judge) -> Status {
         Ok(judged) => judged,
         Err(unjudged) if unjudged.has_reached_limit => {
             warn!("seedbed: {}", unjudged.error);
-            if options.json {
+            if options.output.json {
                 verbatim!("{}", json!({ "models": [], "notes": [unjudged.error.to_string()] }));
             }
             return Ok(3);
@@ -64,7 +65,7 @@ pub fn judge(options: &Judge) -> Status {
         Err(unjudged) => return Err(UsageError(long_values::in_text(&unjudged.error.to_string()))),
     };
     let status = request.exit_status(&judgement);
-    if options.json {
+    if options.output.json {
         let mut report = json!(judgement);
         report["coverage"] = json!(coverage);
         if options.key_by_key {

@@ -31,14 +31,16 @@ pub fn list(
         let own = so_far.filter(|it| it.protocol() == scenario.protocol());
         own.map(|it| &*it.name).find_map(summary)
     };
-    if options.json {
+    if options.output.json {
         let rows: Vec<_> = scenarios.into_iter().map(|it| in_json(it, summary_of(it))).collect();
         verbatim!("{}", json!({ "scenarios": rows }));
     } else if options.verbose || !options.globs.is_empty() || scenarios.len() <= FEW {
         let mut shown = None;
         for (index, scenario) in scenarios.into_iter().enumerate() {
             let sentence = summary_of(scenario);
-            if let Some(sentence) = sentence.filter(|_| sentence != shown) {
+            if sentence != shown
+                && let Some(sentence) = sentence
+            {
                 let gap = if index == 0 { "" } else { "\n" };
                 let heading = format!("{}: {sentence}", scenario.protocol());
                 let heading = layout::fitted(&heading, layout::known_width());

@@ -16,7 +16,10 @@ use crate::run::Agreement;
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::shard::RULES_REVISION;
 
-use super::args::{BatchArgs, Merge, Run, Sampling, Shard, Simulate};
+use super::args::{
+    BatchArgs, Focus, Merge, Output, Page, Run, Sampling, SeedRange, Shard, Sharding, Simulate,
+    TimeLimit,
+};
 use super::names::chosen;
 use super::run::Extras;
 use super::shards::{self, Job, Part, Results, Stored};
@@ -28,30 +31,29 @@ pub fn merge(
     extras: Extras<'_>,
     options: Merge,
 ) -> Status {
-    let Merge { files, out, jobs, save, no_time, verbosity, json } = options;
+    let Merge { files, out, threads, save, verbosity, json } = options;
+    let output = Output { json };
     match shards::all(catalogue, &files)? {
         (Job::Simulate(_), _) if out.is_some() => {
             Err(UsageError("`--out` is for the shards of `run`".to_owned()))
         }
         (Job::Simulate(job), parts) => {
-            let (until_failure, save, shard) = (false, save.map(Some), None);
-            let (html, property) = (None, None);
             let sampling = Sampling { scheduler: job.scheduler_of_shard, size: None };
             let options = Simulate {
                 job,
-                budget: None,
+                time: TimeLimit::default(),
                 keep_going: false,
                 sampling,
-                jobs,
-                until_failure,
-                save,
-                html,
-                property,
-                shard,
+                threads,
+                fail_fast: false,
+                keep: false,
+                save: save.map(Some),
+                page: Page::default(),
+                focus: Focus::default(),
+                sharding: Sharding::default(),
                 out,
-                no_time,
                 verbosity,
-                json,
+                output,
             };
             merge_seeds(named, &options, parts)
         }
@@ -59,8 +61,9 @@ pub fn merge(
             Err(UsageError("`--save` is for the shards of `simulate`".to_owned()))
         }
         (Job::Run { globs, seeds, cell_seeds, thorough }, parts) => {
-            let many = BatchArgs { globs, out, jobs, json };
-            let options = Run { many, seeds, cell_seeds, thorough, ..Run::default() };
+            let many = BatchArgs { globs, out, threads, output };
+            let options =
+                Run { many, range: SeedRange { seeds }, cell_seeds, thorough, ..Run::default() };
             merge_scenarios(catalogue, extras, &options, parts)
         }
     }
@@ -94,7 +97,8 @@ fn merge_scenarios(
     let old_lines = lines_of_missing_scenarios(catalogue, &parts)?;
     let has_old_lines = !old_lines.is_empty();
     // The lines of all shards are printed together, so this work prints none.
-    let quiet = Run { many: BatchArgs { json: true, ..options.many.clone() }, ..options.clone() };
+    let mut quiet = options.clone();
+    quiet.many.output.json = true;
     let count = parts.len();
     let results = renewed(parts, |shard| run::shard_results(&scenarios, &quiet, shard))?;
     if results.len() < count {
@@ -184,7 +188,7 @@ fn report_old_seeds(options: &Simulate, parts: &[Part]) -> Status {
     let name = &options.job.scenario;
     let seeds = format!("{}..{}", options.job.seeds.start, options.job.seeds.end);
     let note = missing_scenario(name);
-    if options.json {
+    if options.output.json {
         let report = json!({
             "scenario": name, "seeds": seeds, "runs": runs, "failed_seeds": failed,
             "agreement": Agreement::Undecided, "notes": [note],

@@ -140,7 +140,9 @@ fn information(catalogue: &[AnyScenario], extension: Extension) -> Option<clap::
     let broken = plain().find(|it| it.checkable() && names::is_broken(it));
     let scenario = broken.or(plain().next()).map_or("SCENARIO", |it| &it.name);
     let names = help::Names { program: &names::program_name(), scenario };
-    help::arranged(command(extension), &names).try_get_matches().err()
+    let is_long = std::env::args_os().any(|word| word == "--help" || word == "help");
+    let parsed = help::arranged(command(extension), &names, is_long).try_get_matches();
+    parsed.err().filter(|info| !info.use_stderr())
 }
 
 fn run_over(
@@ -312,7 +314,7 @@ fn publish(
     if let Some(folder) = many.folder() {
         write(&folder, name, &[("json", &report::json(report)), ("md", markdown)])?;
     }
-    if many.json {
+    if many.output.json {
         verbatim!("{}", json!(report));
     } else {
         verbatim!("{}", layout::markdown(markdown.trim_end(), layout::terminal_width()));

@@ -32,14 +32,16 @@ pub fn models(scenarios: &[&AnyScenario], many: &BatchArgs) -> Status {
 /// The report on those of the scenarios that claim their models. Wrong claims are named at once.
 pub fn measured(scenarios: &[&AnyScenario], many: &BatchArgs) -> Result<Models, UsageError> {
     let claiming: Vec<_> = scenarios.iter().filter(|it| it.profile.is_some()).collect();
-    let progress = Progress::start("memories", Some(claiming.len() as u64), !many.json);
+    let progress = Progress::start("memories", Some(claiming.len() as u64), !many.output.json);
     let work = |n: usize| Memory::of(claiming[n], SEEDS).map_err(UsageError::from);
-    let found = in_order::all_with_progress(many.jobs, claiming.len(), &progress, work);
+    let found = in_order::all_with_progress(many.threads.count(), claiming.len(), &progress, work);
     drop(progress);
     let memories: Vec<_> =
         found.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
-    for Memory { scenario, surprises, .. } in memories.iter().filter(|_| !process::interrupted()) {
-        surprises.iter().for_each(|surprise| warn!("{scenario}: {surprise}"));
+    if !process::interrupted() {
+        for Memory { scenario, surprises, .. } in &memories {
+            surprises.iter().for_each(|surprise| warn!("{scenario}: {surprise}"));
+        }
     }
     Ok(Models { memories })
 }

@@ -15,11 +15,11 @@ use super::{Status, interrupted, publish};
 pub fn reduce(catalogue: &[AnyScenario], many: &BatchArgs) -> Status {
     let mut reductions = Vec::new();
     let scenarios = chosen(catalogue, &many.globs)?;
-    let progress = Progress::start("scenarios", Some(scenarios.len() as u64), !many.json);
+    let progress = Progress::start("scenarios", Some(scenarios.len() as u64), !many.output.json);
     for (done, scenario) in scenarios.iter().enumerate() {
         progress.at(done as u64);
         for settings in worlds(scenario) {
-            let found = ReducedWorld::measure(scenario, &settings, many.jobs)?;
+            let found = ReducedWorld::measure(scenario, &settings, many.threads.count())?;
             if process::interrupted() {
                 progress.clear();
                 return interrupted(done, scenarios.len(), "scenario", "no report was written");

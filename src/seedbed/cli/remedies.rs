@@ -12,6 +12,10 @@ use super::args::Check;
 use super::program;
 
 const MAX_TRANSITIONS: &str = "--max-transitions";
+const MEMORY: &str = "--memory";
+
+/// Limits with their former spellings, which the user's command may have.
+const FORMER: [(&str, &str); 2] = [(MAX_TRANSITIONS, "--max-states"), (MEMORY, "--max-bytes")];
 
 /// The name of a flag, and its value.
 type Flag = (&'static str, String);
@@ -34,15 +38,17 @@ impl Remedies {
                 Some((MAX_TRANSITIONS, limit.max(&1).saturating_mul(RAISE).to_string()))
             }
             Some(Stop::MaxDepth(depth)) => Some(("--max-depth", (depth.max(&1) * 2).to_string())),
-            Some(Stop::Shortage(Shortage::Time)) => {
-                options.budget.map(|time| ("--for", format!("{}s", time.as_secs().max(1) * 10)))
-            }
+            Some(Stop::Shortage(Shortage::Time)) => options
+                .time
+                .budget
+                .map(|time| ("--for", format!("{}s", time.as_secs().max(1) * 10))),
             Some(Stop::Shortage(Shortage::MemoryBudget(bytes))) => {
-                Some(("--max-bytes", format!("{}M", (bytes >> 20).max(128) * 2)))
+                Some((MEMORY, format!("{}M", (bytes >> 20).max(128) * 2)))
             }
             _ => None,
         };
-        let lowered = scenario.lowered(&report.settings).filter(|_| options.from.is_none());
+        let lowered =
+            if options.from.is_none() { scenario.lowered(&report.settings) } else { None };
         let smaller = lowered.map(|Count { name, value }| ("--set", format!("{name}={value}")));
         Remedies { smaller, further }
     }
@@ -62,8 +68,8 @@ impl Remedies {
         let mut words = Vec::from_iter(words);
         if let Some((flag, _)) = &self.further {
             let is_limit = |word: &String| {
-                let name = word.split('=').next();
-                name == Some(flag) || *flag == MAX_TRANSITIONS && name == Some("--max-states")
+                let name = word.split('=').next().unwrap_or_default();
+                name == *flag || FORMER.contains(&(flag, name))
             };
             if let Some(place) = words.iter().position(is_limit) {
                 let length = if words[place].contains('=') { 1 } else { 2 };

@@ -29,6 +29,8 @@ struct Run {
     recorded: Option<Option<Violation>>,
     /// What is left of the trace, if that is too little for a run without a violation to be a pass.
     too_little: Option<Kept>,
+    /// Why a run without a violation has no verdict. Only `--fail-on-violation` asks for this.
+    undecided: Option<String>,
     /// Notes on the properties that the replay does not decide.
     unchecked: Vec<String>,
     /// The command to suggest if the run violates a property.
@@ -48,31 +50,48 @@ fn read(catalogue: &[AnyScenario], what: &str) -> Result<Trace, UsageError> {
     Ok(Trace::read(path)?)
 }
 
-fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
-    let property = options.property.as_deref();
-    if let Some(seed) = options.seed {
-        let scenario = focus::scenario(one(catalogue, &options.what)?, property)?;
-        let Replay { runner, sampling, .. } = *options;
-        let run = Seed { seed, runner, sampling, assignments: &options.set };
-        let (settings, description) = run.described(&scenario)?;
-        if options.html.is_some() {
-            export::html(options.html.as_deref(), &scenario, Some(&run.trace(&scenario)?))?;
-        }
-        let (program, set) = (program(), repeated(&options.set) + &focus::repeated(property));
-        let next = format!(
-            "{program} simulate {}{set}{} --seeds {seed} --save failure.json; \
-             {program} shrink failure.json",
-            scenario.name,
-            sampling.repeated() + &seed::repeated(runner)
-        );
-        let (recorded, too_little) = Default::default();
-        let is_continued = runner == Runner::Fast
-            && Goal::all(&scenario.instantiate(&settings)).any(Goal::is_condition);
+fn of_seed(catalogue: &[AnyScenario], seed: u64, options: &Replay) -> Result<Run, UsageError> {
+    let property = options.focus.property.as_deref();
+    let scenario = focus::scenario(one(catalogue, &options.what)?, property)?;
+    let runner = options.run.host.runner;
+    let run = Seed::new(seed, options.run, &options.assignments.set);
+    let (settings, description) = run.described(&scenario)?;
+    if options.html.is_some() {
+        export::html(options.html.as_deref(), &scenario, Some(&run.trace(&scenario)?))?;
+    }
+    let program = program();
+    let set = repeated(&options.assignments.set) + &focus::repeated(property);
+    let next = format!(
+        "{program} simulate {}{set}{} --seeds {seed} --save failure.json; \
+         {program} shrink failure.json",
+        scenario.name,
+        options.run.sampling.repeated() + &seed::repeated(runner)
+    );
+    let mut undecided = None;
+    let mut unchecked = Vec::new();
+    if options.fail_on_violation && description.violation.is_none() {
+        undecided = run.undecided(&scenario)?;
+    } else if runner == Runner::Fast
+        && Goal::all(&scenario.instantiate(&settings)).any(Goal::is_condition)
+    {
         let note =
             "liveness may be undecided: `simulate` reports how the run goes on after these steps";
-        let unchecked = Vec::from_iter(is_continued.then(|| note.to_owned()));
-        return Ok(Run { scenario, settings, description, recorded, too_little, unchecked, next });
+        unchecked.push(note.to_owned());
     }
+    Ok(Run {
+        scenario,
+        settings,
+        description,
+        recorded: None,
+        too_little: None,
+        undecided,
+        unchecked,
+        next,
+    })
+}
+
+fn of_file(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
+    let property = options.focus.property.as_deref();
     let file = read(catalogue, &options.what)?;
     let scenario = match &options.against {
         Some(other) => one(catalogue, other)?.clone(),
@@ -85,17 +104,27 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
         return Err(UsageError(format!("{} can't be judged: {WITHOUT_CLOCKS}", scenario.name)));
     }
     let adapted = scenario.read(&file)?;
-    let (kept, settings) = (adapted.kept, adapted.instance.settings().clone());
+    let kept = adapted.kept;
+    let settings = adapted.instance.settings().clone();
     let unchecked = crate::run::unchecked_in_replay(&adapted.instance);
     let description = AnyScenario::describe_saved(adapted, &file)?;
-    let too_little = (kept.is_little() && description.violation.is_none()).then_some(kept);
+    let mut too_little = None;
+    let mut undecided = None;
+    if description.violation.is_none() {
+        if kept.is_little() {
+            too_little = Some(kept);
+        } else if options.fail_on_violation {
+            undecided = scenario.suspicion_after(&file);
+        }
+    }
     // The replay must violate the property that the file records.
     let is_as_saved = options.against.is_none() && property.is_none();
-    let recorded = is_as_saved.then(|| file.violation.clone().map(Violation::from));
+    let recorded =
+        if is_as_saved { Some(file.violation.clone().map(Violation::from)) } else { None };
     export::html(options.html.as_deref(), &scenario, Some(&file))?;
     let command = if file.is_long() { "shrink" } else { "explore" };
     let next = format!("{} {command} {}", program(), options.what);
-    Ok(Run { scenario, settings, description, recorded, too_little, unchecked, next })
+    Ok(Run { scenario, settings, description, recorded, too_little, undecided, unchecked, next })
 }
 
 /// The settings that say how much time may pass between steps.
@@ -125,8 +154,11 @@ fn bounds(
 
 /// Lists a run, and says why it violates a property.
 pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
-    let Run { scenario, settings, description, recorded, too_little, unchecked, next } =
-        run(catalogue, options)?;
+    let Run { scenario, settings, description, recorded, too_little, undecided, unchecked, next } =
+        match options.run.seed {
+            Some(seed) => of_seed(catalogue, seed, options)?,
+            None => of_file(catalogue, options)?,
+        };
     let Description { listing, trace, violation } = description;
     let within = if options.within.is_empty() {
         None
@@ -135,12 +167,8 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         let found = scenario.feasibility(&file, &bounds(&scenario, &settings, &options.within)?)?;
         Some(if options.json { found } else { scenario.shown_feasibility(&file, found) })
     };
-    let diagram = listing.diagram();
-    if let (Some(path), Some(diagram)) = (&options.svg, diagram) {
-        let drawn = svg::draw_in_units(diagram, listing.names(), listing.times(), svg::Scale::Step);
-        export::write(path, &drawn)?;
-    }
-    if let (Some(call), Some(diagram)) = (&options.call, diagram)
+    write_svg(&listing, options)?;
+    if let (Some(call), Some(diagram)) = (&options.call, listing.diagram())
         && diagram.past_of_call(call).is_none()
     {
         return Err(UsageError(format!("there is no call `{call}`; calls are named like p0#1")));
@@ -155,14 +183,21 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         if let Some(kept) = too_little {
             report["vacuous"] = json!(kept.to_string());
         }
+        if let Some(reason) = &undecided {
+            report["undecided"] = json!(reason);
+        }
         if !listing.also_violated().is_empty() {
             report["also_violated"] = json!(listing.also_violated());
         }
         verbatim!("{report}");
     } else {
         let selection = selection(&listing, &settings, options)?;
-        let shown = in_headline(&settings, &options.set, options.verbose || options.seed.is_none());
+        let is_verbose = options.verbose || options.run.seed.is_none();
+        let shown = in_headline(&settings, &options.assignments.set, is_verbose);
         say!("{}", headline((&scenario.name, &shown), &listing, violation.as_ref(), too_little));
+        if let Some(reason) = &undecided {
+            say!("  there is no verdict: {reason}");
+        }
         if violation.is_none() {
             for note in unchecked {
                 say!("  {note}");
@@ -173,7 +208,7 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         }
         list(&listing, &selection, violation.is_some())?;
     }
-    if too_little.is_some() {
+    if too_little.is_some() || undecided.is_some() {
         return Ok(Agreement::Undecided.status());
     }
     let agrees =
@@ -188,7 +223,14 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
             _ => {}
         }
     }
-    Ok(u8::from(!agrees))
+    Ok(u8::from(if options.fail_on_violation { violation.is_some() } else { !agrees }))
+}
+
+/// Writes the diagram that `--svg` asks for.
+fn write_svg(listing: &Listing, options: &Replay) -> Result<(), UsageError> {
+    let (Some(path), Some(diagram)) = (&options.svg, listing.diagram()) else { return Ok(()) };
+    let drawn = svg::draw_in_units(diagram, listing.names(), listing.times(), svg::Scale::Step);
+    export::write(path, &drawn)
 }
 
 /// The steps that the options select.

@@ -24,7 +24,7 @@ use crate::run::{Agreement, Report, Runner, SimulationReport};
 use crate::scenario::{AnyScenario, CALLS_RETURN, named};
 use crate::simulate::SimulateOptions;
 
-use super::args::{BatchArgs, Bugs, Run, Shard};
+use super::args::{BatchArgs, Bugs, Run, Shard, Threads};
 use super::names::chosen;
 use super::shards::{self, Job, Results};
 use super::{Status, UsageError, campaign, interrupted, layout, may_write, models, worst, write};
@@ -79,10 +79,10 @@ impl Effort {
 /// folder is `reports` for all scenarios, and none for a selection.
 pub fn run(catalogue: &[AnyScenario], extras: Extras<'_>, options: &Run) -> Status {
     let scenarios = chosen(catalogue, &options.many.globs)?;
-    if let Some(shard) = options.shard {
-        let Run { many, seeds, cell_seeds, thorough, .. } = options.clone();
-        let job = Job::Run { globs: many.globs, seeds, cell_seeds, thorough };
-        let place = (shard, many.out.as_deref(), many.json);
+    if let Some(shard) = options.sharding.shard {
+        let Run { many, range, cell_seeds, thorough, .. } = options.clone();
+        let job = Job::Run { globs: many.globs, seeds: range.seeds, cell_seeds, thorough };
+        let place = (shard, many.out.as_deref(), many.output.json);
         return shards::write(catalogue, place, job, || shard_results(&scenarios, options, shard));
     }
     options.many.folder().as_deref().map_or(Ok(()), may_write)?;
@@ -111,14 +111,15 @@ pub fn merged(
     shards: Vec<Vec<(Guarantee, Row)>>,
     others: Vec<(Guarantee, Row)>,
 ) -> Status {
-    let (of, mut shards) = (shards.len(), Vec::from_iter(shards.into_iter().map(Vec::into_iter)));
+    let of = shards.len();
+    let mut shards = Vec::from_iter(shards.into_iter().map(Vec::into_iter));
     let next = |(n, scenario): (usize, &&AnyScenario)| {
         let lacks = || UsageError(format!("shard {} lacks {}", n % of, scenario.name));
         shards[n % of].next().filter(|it| it.0.scenario == scenario.name).ok_or_else(lacks)
     };
     let mut results = scenarios.iter().enumerate().map(next).collect::<Result<Vec<_>, _>>()?;
     results.extend(others);
-    if !options.many.json {
+    if !options.many.output.json {
         results.iter().for_each(|(line, _)| verbatim!("{}", row(line)));
     }
     reported((catalogue, scenarios), extras, options, results, &[])
@@ -153,7 +154,7 @@ fn reported(
         let html = page::page(catalogue, &found);
         write(out, REPORT, &[("json", &json), ("md", &markdown), ("html", &html)])?;
         if options.many.globs.is_empty() {
-            let seeds = count(&options.seeds);
+            let seeds = count(&options.range.seeds);
             write_bugs(
                 out,
                 catalogue,
@@ -164,7 +165,7 @@ fn reported(
             write(out, "models", &[("json", &report::json(&models)), ("md", &models.markdown())])?;
         }
     }
-    if options.many.json {
+    if options.many.output.json {
         let mut report = json!(found.with_settings(catalogue));
         if !campaigns.is_empty() {
             report["campaigns"] = json!(campaigns);
@@ -182,7 +183,7 @@ fn reported(
             say!("{good} of {all} as expected");
         }
     }
-    let wrong_claims = (!models.are_as_claimed()).then_some(Agreement::Otherwise);
+    let wrong_claims = if models.are_as_claimed() { None } else { Some(Agreement::Otherwise) };
     let of_campaigns = campaigns.iter().map(|report| report.agreement);
     Ok(worst(lines.iter().map(|line| line.agreement).chain(wrong_claims).chain(of_campaigns)))
 }
@@ -208,8 +209,8 @@ pub fn row(line: &Guarantee) -> String {
 fn all(scenarios: &[&AnyScenario], options: &Run) -> Result<Vec<(Guarantee, Row)>, UsageError> {
     let count = scenarios.len();
     // With fewer scenarios than threads, each scenario gets several threads.
-    let jobs = options.many.jobs.div_ceil(count.max(1));
-    let each = Run { many: BatchArgs { jobs, ..options.many.clone() }, ..options.clone() };
+    let threads = Threads::exactly(options.many.threads.count().div_ceil(count.max(1)));
+    let each = Run { many: BatchArgs { threads, ..options.many.clone() }, ..options.clone() };
     let work = |n: usize| with_cells(scenarios[n], count == 1, &each);
     let line = |(line, _): &(Guarantee, Row)| row(line);
     each_with_a_line(count, &options.many, work, line)
@@ -223,10 +224,10 @@ fn each_with_a_line<T: Send>(
     work: impl Fn(usize) -> Result<T, UsageError> + Sync,
     line: impl Fn(&T) -> String,
 ) -> Result<Vec<T>, UsageError> {
-    let progress = Progress::start("scenarios", Some(count as u64), !many.json && count > 1);
+    let progress = Progress::start("scenarios", Some(count as u64), !many.output.json && count > 1);
     let mut found: Vec<Result<T, UsageError>> = Vec::with_capacity(count);
-    in_order(many.jobs, count, &progress, work, |result| {
-        if let (Ok(result), false) = (&result, many.json) {
+    in_order(many.threads.count(), count, &progress, work, |result| {
+        if let (Ok(result), false) = (&result, many.output.json) {
             progress.clear();
             verbatim!("{}", line(result));
         }
@@ -242,11 +243,11 @@ fn with_cells(
     progress: bool,
     options: &Run,
 ) -> Result<(Guarantee, Row), UsageError> {
-    let mut line = one(scenario, progress && !options.many.json, options)?;
+    let mut line = one(scenario, progress && !options.many.output.json, options)?;
     let cells = cells(scenario, &line, options);
     let seeds = Effort::of(options).madsim_seeds;
     let simulated = (line.simulated.failed, &*line.simulated.seeds);
-    line.on_madsim = OnMadsim::new(scenario, simulated, seeds, options.many.jobs)?;
+    line.on_madsim = OnMadsim::new(scenario, simulated, seeds, options.many.threads.count())?;
     Ok((line, Row::new(scenario, cells)))
 }
 
@@ -262,19 +263,22 @@ fn write_bugs(out: &Path, catalogue: &[AnyScenario], known: &KnownBugs) -> Resul
 
 /// Prints the list of known bugs, and writes it like the main report.
 pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> Status {
-    let Bugs { many, seeds } = options;
+    let Bugs { many, range } = options;
     let out = many.folder();
     let shown = chosen(catalogue, &many.globs)?;
     let known = shown.iter().copied().filter(|scenario| !scenario.known_bugs.is_empty());
     let both = known.flat_map(|bug| [Some(bug), correct_version(catalogue, bug)]);
     let names: BTreeSet<&str> = both.flatten().map(|scenario| &*scenario.name).collect();
-    let options = Run { many, seeds, cell_seeds: 0, ..Run::default() };
+    let options = Run { many, range, cell_seeds: 0, ..Run::default() };
     let needed: Vec<_> =
         catalogue.iter().filter(|scenario| names.contains(&*scenario.name)).collect();
-    let each = Run { many: BatchArgs { jobs: 1, ..options.many.clone() }, ..options.clone() };
+    let threads = Threads::exactly(1);
+    let each = Run { many: BatchArgs { threads, ..options.many.clone() }, ..options.clone() };
     let work = |n: usize| one(needed[n], false, &each);
-    let progress = Progress::start("scenarios", Some(needed.len() as u64), !options.many.json);
-    let lines = in_order::all_with_progress(options.many.jobs, needed.len(), &progress, work);
+    let progress =
+        Progress::start("scenarios", Some(needed.len() as u64), !options.many.output.json);
+    let lines =
+        in_order::all_with_progress(options.many.threads.count(), needed.len(), &progress, work);
     drop(progress);
     let scenarios: Vec<_> = lines.into_iter().collect::<Result<_, _>>()?;
     if scenarios.len() < needed.len() {
@@ -283,14 +287,14 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
     let found = Guarantees { version: 1, thorough: false, scenarios, matrix: vec![] };
     // The globs select scenarios.
     let tested = if options.many.globs.is_empty() { tested } else { &[] };
-    let known = KnownBugs::new(catalogue, &shown, tested, &found, count(&options.seeds));
+    let known = KnownBugs::new(catalogue, &shown, tested, &found, count(&options.range.seeds));
     if known.bugs.is_empty() {
         return Err(UsageError("none of these scenarios reproduces a known bug".to_owned()));
     }
     if let Some(out) = out {
         write_bugs(&out, catalogue, &known)?;
     }
-    if options.many.json {
+    if options.many.output.json {
         verbatim!("{}", known.json_in(catalogue));
     } else {
         for bug in &known.bugs {
@@ -320,11 +324,11 @@ fn cells(scenario: &AnyScenario, line: &Guarantee, options: &Run) -> Vec<(Fault,
 }
 
 fn cells_of_row(scenario: &AnyScenario, mut known: Known, options: &Run) -> Vec<(Fault, Cell)> {
-    let seeds = options.cell_seeds.min(count(&options.seeds));
+    let seeds = options.cell_seeds.min(count(&options.range.seeds));
     let how = FaultMatrixOptions { seeds, states_max: Effort::of(options).cell_states };
     for faults in Known::STAGES {
         let cell = |n: usize| (faults[n], known.cell(scenario, faults[n], how));
-        let found = in_order::all(options.many.jobs, faults.len(), cell);
+        let found = in_order::all(options.many.threads.count(), faults.len(), cell);
         known.learn(scenario, found);
     }
     known.into_cells()
@@ -345,8 +349,8 @@ fn one(scenario: &AnyScenario, progress: bool, options: &Run) -> Result<Guarante
         }
     }
     let how = SimulateOptions {
-        seeds: options.seeds.clone(),
-        jobs: options.many.jobs,
+        seeds: options.range.seeds.clone(),
+        jobs: options.many.threads.count(),
         until_failure: false,
         refine: if scenario.checkable() { REFINED } else { 0 },
         check_determinism: false,

@@ -3,23 +3,27 @@
 use crate::run::campaign::Worlds;
 use crate::run::{Description, Runner};
 use crate::scenario::AnyScenario;
-use crate::simulate::Campaign;
+use crate::simulate::{Campaign, Effort, Statistics};
 use crate::trace::Trace;
 use crate::world::Settings;
 
 use super::UsageError;
-use super::args::Sampling;
+use super::args::{OneSeed, Sampling};
 
 /// A seed, with the options that determine its run.
 pub struct Seed<'a> {
-    pub seed: u64,
-    pub runner: Runner,
-    pub sampling: Sampling,
+    seed: u64,
+    runner: Runner,
+    sampling: Sampling,
     /// The values of `--set`.
-    pub assignments: &'a [String],
+    assignments: &'a [String],
 }
 
-impl Seed<'_> {
+impl<'a> Seed<'a> {
+    pub fn new(seed: u64, options: OneSeed, assignments: &'a [String]) -> Self {
+        Seed { seed, runner: options.host.runner, sampling: options.sampling, assignments }
+    }
+
     /// Runs the seed, and returns its trace.
     pub fn trace(&self, scenario: &AnyScenario) -> Result<Trace, UsageError> {
         if self.runner == Runner::Fast {
@@ -47,6 +51,20 @@ impl Seed<'_> {
         let worlds = self.worlds(scenario)?;
         let (instance, scheduler) = worlds.of_seed(self.seed);
         Ok((instance.settings().clone(), scenario.describe_in(instance, self.seed, scheduler)))
+    }
+
+    /// Why `simulate` has no verdict on the seed, if it has none. The steps alone don't show this.
+    pub fn undecided(&self, scenario: &AnyScenario) -> Result<Option<String>, UsageError> {
+        let mut campaign = self.campaign();
+        campaign.options.seeds = self.seed..self.seed.saturating_add(1);
+        let (sizes, _) = scenario.sizes_with(self.assignments, campaign.scheduler)?;
+        let report = if campaign.is_plain() {
+            let effort = Effort::default();
+            scenario.simulate_with_spread(&sizes.large, self.runner, &campaign.options, effort)?.0
+        } else {
+            scenario.campaign_in(&sizes, &campaign, Statistics::Minimal)?
+        };
+        Ok(report.undecided.into_iter().next().map(|(_, reason)| reason))
     }
 
     fn campaign(&self) -> Campaign {

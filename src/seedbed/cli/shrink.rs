@@ -22,7 +22,8 @@ use super::{Status, UsageError, export, interrupted, may_save, save};
 
 /// Shrinks a file, or the first failures of broken variants.
 pub fn shrink(catalogue: &[AnyScenario], options: &Shrink) -> Status {
-    let how = ShrinkOptions { steps_max: options.max_steps, states_max: options.max_states };
+    let states_max = options.limit.max_states.unwrap_or(ShrinkOptions::default().states_max);
+    let how = ShrinkOptions { steps_max: options.max_steps, states_max };
     match &options.what[..] {
         [file] if file.ends_with(".json") => one(catalogue, Path::new(file), options, how),
         _ if options.html.is_some() => {

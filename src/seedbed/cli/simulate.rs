@@ -13,7 +13,7 @@ use crate::simulate::spread::Spread;
 use crate::simulate::{Campaign, Effort, Scheduler, SimulateOptions, Statistics, WorldSize};
 use crate::trace::Trace;
 
-use super::args::{Sampling, Seeds, Shard, Simulate, Verbosity};
+use super::args::{Sampling, Seeds, Shard, Simulate};
 use super::campaign::{SavedFailure, TimeShares};
 use super::shards::{self, Job, Results};
 use super::{
@@ -23,18 +23,18 @@ use super::{
 
 pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
     let job = &options.job;
-    if job.seeds.end == ENDLESS && options.budget.is_none() {
+    if job.seeds.end == ENDLESS && options.time.budget.is_none() {
         return Err(UsageError("`--seeds` without an end needs `--for`".to_owned()));
     }
-    let is_campaign = options.budget.is_some() || !campaign_of(options, None).is_plain();
-    if is_campaign && job.runner == Runner::Madsim {
+    let is_campaign = options.time.budget.is_some() || !campaign_of(options, None).is_plain();
+    if is_campaign && job.host.runner == Runner::Madsim {
         let other = "`--runner madsim` has a scheduler of its own, and runs a fixed range of \
                      seeds: leave out `--for`, `--scheduler` and `--size`";
         return Err(UsageError(other.to_owned()));
     }
-    let Some(shard) = options.shard else {
+    let Some(shard) = options.sharding.shard else {
         let count = chosen(catalogue, std::slice::from_ref(&job.scenario))?.len();
-        let mut shares = options.budget.map(|budget| TimeShares::new(budget, count));
+        let mut shares = options.time.budget.map(|budget| TimeShares::new(budget, count));
         let one = |scenario: &AnyScenario, sizes: &Sizes| {
             let run = |share| {
                 scenario.campaign_in(sizes, &campaign_of(options, share), Statistics::Sampled)
@@ -43,9 +43,13 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
                 Some(shares) => shares.spend(|share| run(Some(share)))?,
                 None if is_campaign => run(None)?,
                 None => {
-                    let (how, effort) = (&how(options), Effort::default());
-                    let (report, spread) =
-                        scenario.simulate_with_spread(&sizes.large, job.runner, how, effort)?;
+                    let how = &how(options);
+                    let (report, spread) = scenario.simulate_with_spread(
+                        &sizes.large,
+                        job.host.runner,
+                        how,
+                        Effort::default(),
+                    )?;
                     with_spread(report, spread, options)
                 }
             })
@@ -53,7 +57,7 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
         return reported(catalogue, options, one, |report| report.violations.first());
     };
     let scenarios = chosen(catalogue, std::slice::from_ref(&job.scenario))?;
-    let place = (shard, options.out.as_deref(), options.json);
+    let place = (shard, options.out.as_deref(), options.output.json);
     let work = || shard_results(&scenarios, options, shard);
     let scheduler_of_shard = options.sampling.scheduler.filter(|it| *it != Scheduler::default());
     shards::write(
@@ -72,26 +76,27 @@ pub fn shard_results(
 ) -> Result<Option<Results>, UsageError> {
     let job = &options.job;
     let own = SimulateOptions { seeds: shard.seeds(&job.seeds), ..how(options) };
-    let (campaign, mut results) = (campaign_of(options, None), Results::default());
+    let campaign = campaign_of(options, None);
+    let mut results = Results::default();
     for scenario in scenarios {
-        let (sizes, _) = scenario.sizes_with(&job.set, campaign.scheduler)?;
+        let (sizes, _) = scenario.sizes_with(&job.assignments.set, campaign.scheduler)?;
         let tally = if campaign.is_plain() {
-            let (instance, how, host) = scenario.hosted_by(&sizes.large, job.runner, &own)?;
+            let (instance, how, host) = scenario.hosted_by(&sizes.large, job.host.runner, &own)?;
             Tally::of(&instance, &how, host)
         } else {
             let worlds = scenario.campaign_worlds(&sizes, &campaign)?;
             Tally::of(worlds.large(), &own, |_, seed| worlds.run(seed, Statistics::Sampled))
         };
         let Some(tally) = tally else { return Ok(None) };
-        results.tallies.push(if options.no_time { tally.without_time() } else { tally });
+        results.tallies.push(if options.verbosity.no_time { tally.without_time() } else { tally });
     }
     Ok(Some(results))
 }
 
 /// Reports the tallies of all shards.
 pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tally>>) -> Status {
-    let (runner, mut shards) =
-        (options.job.runner, Vec::from_iter(shards.into_iter().map(Vec::into_iter)));
+    let runner = options.job.host.runner;
+    let mut shards = Vec::from_iter(shards.into_iter().map(Vec::into_iter));
     let one = |scenario: &AnyScenario, sizes: &Sizes| {
         let tallies: Vec<Tally> = shards.iter_mut().filter_map(Iterator::next).collect();
         let refused = |why| UsageError(format!("{}: {why}", scenario.name));
@@ -120,18 +125,20 @@ fn with_spread(
     spread: Spread,
     options: &Simulate,
 ) -> SimulationReport {
-    report.notes.extend(spread.note().filter(|_| options.json || options.verbosity.verbose));
+    if options.output.json || options.verbosity.verbose {
+        report.notes.extend(spread.note());
+    }
     report
 }
 
 fn how(options: &Simulate) -> SimulateOptions {
     SimulateOptions {
         seeds: options.job.seeds.clone(),
-        jobs: options.jobs,
-        until_failure: options.until_failure || options.budget.is_some() && !options.keep_going,
+        jobs: options.threads.count(),
+        until_failure: options.fail_fast || options.time.budget.is_some() && !options.keep_going,
         refine: if options.job.refine { u64::MAX } else { 0 },
         check_determinism: options.job.check_determinism,
-        progress: !options.json,
+        progress: !options.output.json,
     }
 }
 
@@ -143,7 +150,7 @@ fn campaign_of(options: &Simulate, share: Option<Duration>) -> Campaign {
     campaign
 }
 
-/// Prints the report of each scenario. `kept` chooses the failure for `--save`.
+/// Prints the report of each scenario. `kept` chooses the failure for `--save` and `--keep`.
 fn reported(
     catalogue: &[AnyScenario],
     options: &Simulate,
@@ -152,52 +159,63 @@ fn reported(
 ) -> Status {
     let mut reports = Vec::new();
     let scenarios = chosen(catalogue, std::slice::from_ref(&options.job.scenario))?;
-    let scenarios = focus::scenarios(&scenarios, options.property.as_deref())?;
-    may_save("--save", options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
-    may_save("--html", options.html.as_deref(), scenarios.len() == 1)?;
-    let (set, scheduler) = (&options.job.set, campaign_of(options, options.budget).scheduler);
-    let Verbosity { quiet, verbose } = options.verbosity;
+    let scenarios = focus::scenarios(&scenarios, options.focus.property.as_deref())?;
+    may_save("--save", options.trace_file(), scenarios.len() == 1)?;
+    may_save("--html", options.page.html.as_deref(), scenarios.len() == 1)?;
+    let set = &options.job.assignments.set;
+    let scheduler = campaign_of(options, options.time.budget).scheduler;
+    let quiet = options.verbosity.brevity.quiet;
     let mut listing = None;
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
         let (sizes, left_out) = scenario.sizes_with(set, scheduler)?;
         let mut report = one(scenario, &sizes)?;
         report.notes.extend(left_out);
         report.notes.extend(scenario.idle_nodes(&scenario.large_settings(), &sizes.large));
-        if options.no_time {
+        if options.verbosity.no_time {
             report.seconds = 0.0;
         }
         // Among several scenarios, the expected failures are not worth shrinking.
         let is_wanted = scenarios.len() == 1 || report.agreement == Agreement::Otherwise;
+        if options.keeps_failure()
+            && let Some(failure) = kept(&report)
+        {
+            let file = failure.counterexample(&scenario.name);
+            let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
+            warn!("the trace was saved as {}", path.display());
+        }
+        let is_only_kept = options.keeps_failure() && options.trace_file().is_none();
         if let Some(file) = run_without_evidence(scenario, (&report, &sizes), options)? {
-            if let Some(Some(path)) = &options.save {
+            if let Some(path) = options.trace_file() {
                 save(path, &file)?;
             }
-            export::html(options.html.as_deref(), scenario, Some(&file))?;
-        } else if options.budget.is_some() && is_wanted && options.save != Some(None) {
+            export::html(options.page.html.as_deref(), scenario, Some(&file))?;
+        } else if options.time.budget.is_some() && is_wanted && !is_only_kept {
             let finding = shrunk_failure(scenario, &report, options)?;
             report.notes.extend(finding.iter().map(SavedFailure::note));
             listing = finding.map(|it| (it, scenario.clone()));
         } else {
-            write_failure(catalogue, scenario, kept(&report), options)?;
+            write_failure(scenario, kept(&report), options)?;
         }
-        reports.push(if options.json || quiet {
+        reports.push(if options.output.json || quiet {
             report
         } else {
             scenario.shown_simulation(report)
         });
     }
-    if options.json {
+    if options.output.json {
         print_json(&reports);
     } else {
         for report in &reports {
-            let text = report.text(&in_headline(&report.settings, set, verbose));
+            let text = report.text(&in_headline(&report.settings, set, options.verbosity.verbose));
             print_report(&text, report.agreement, quiet);
         }
     }
     if reports.len() < scenarios.len() {
         return interrupted(reports.len(), scenarios.len(), "scenario", UNCHECKED);
     }
-    if let ([report], false) = (&reports[..], options.json || quiet || process::interrupted()) {
+    if let ([report], false) =
+        (&reports[..], options.output.json || quiet || process::interrupted())
+    {
         if let Some((finding, scenario)) = listing {
             say!("{}", finding.listing(&scenario)?);
             verbatim!(
@@ -219,12 +237,13 @@ fn run_without_evidence(
     (report, sizes): (&SimulationReport, &Sizes),
     options: &Simulate,
 ) -> Result<Option<Trace>, UsageError> {
-    let is_wanted = matches!(options.save, Some(Some(_))) || options.html.is_some();
-    let can_repeat = options.job.runner == Runner::Fast && scenario.checkable();
-    let Some(seed) = report.seed_without_evidence().filter(|_| is_wanted && can_repeat) else {
+    let is_wanted = options.trace_file().is_some() || options.page.html.is_some();
+    let can_repeat = options.job.host.runner == Runner::Fast && scenario.checkable();
+    if !is_wanted || !can_repeat {
         return Ok(None);
-    };
-    let worlds = scenario.worlds(sizes, &campaign_of(options, options.budget))?;
+    }
+    let Some(seed) = report.seed_without_evidence() else { return Ok(None) };
+    let worlds = scenario.worlds(sizes, &campaign_of(options, options.time.budget))?;
     let (instance, scheduler) = worlds.of_seed(seed);
     Ok(Some(scenario.record_in(instance, seed, scheduler)?))
 }
@@ -235,54 +254,52 @@ fn shrunk_failure(
     report: &SimulationReport,
     options: &Simulate,
 ) -> Result<Option<SavedFailure>, UsageError> {
-    let path = options.save.as_ref().and_then(Option::as_deref);
+    let path = options.trace_file();
     let finding = match report.violations.first() {
         Some(failure) => SavedFailure::save(scenario, failure, path)?,
         None => None,
     };
-    export::html(options.html.as_deref(), scenario, finding.as_ref().map(|it| &it.trace))?;
+    export::html(options.page.html.as_deref(), scenario, finding.as_ref().map(|it| &it.trace))?;
     Ok(finding)
 }
 
 /// Writes the files that `--save` and `--html` ask for.
 fn write_failure(
-    catalogue: &[AnyScenario],
     scenario: &AnyScenario,
     failure: Option<&SeedFailure>,
     options: &Simulate,
 ) -> Result<(), UsageError> {
-    let Some(failure) = failure.filter(|_| options.save.is_some() || options.html.is_some()) else {
-        return export::html(options.html.as_deref(), scenario, None);
+    if options.trace_file().is_none() && options.page.html.is_none() {
+        return Ok(());
+    }
+    let Some(failure) = failure else {
+        return export::html(options.page.html.as_deref(), scenario, None);
     };
     let file = failure.counterexample(&scenario.name);
-    match &options.save {
-        Some(Some(path)) => {
-            save(path, &file)?;
-            if file.lacks_clocks() {
-                warn!("{WITHOUT_CLOCKS}");
-            }
+    if let Some(path) = options.trace_file() {
+        save(path, &file)?;
+        if file.lacks_clocks() {
+            warn!("{WITHOUT_CLOCKS}");
         }
-        Some(None) => {
-            let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
-            warn!("the trace was saved as {}", path.display());
-        }
-        None => {}
     }
-    export::html(options.html.as_deref(), scenario, Some(&file))
+    export::html(options.page.html.as_deref(), scenario, Some(&file))
 }
 
 /// The command to suggest after a simulation: it replays a run that has failed or is undecided, or
 /// tries other seeds.
 fn next_after_simulate(report: &SimulationReport, options: &Simulate) -> Option<String> {
-    let set = repeated(&options.job.set) + &focus::repeated(options.property.as_deref());
-    let set = set + &seed::repeated(options.job.runner);
-    let (name, program, end) = (&report.scenario, program(), report.seeds.end);
-    let undecided = report.undecided.iter().filter(|_| report.violations.is_empty());
+    let set = repeated(&options.job.assignments.set)
+        + &focus::repeated(options.focus.property.as_deref());
+    let set = set + &seed::repeated(options.job.host.runner);
+    let name = &report.scenario;
+    let program = program();
+    let end = report.seeds.end;
+    let undecided = if report.violations.is_empty() { &report.undecided[..] } else { &[] };
     let failed = report.violations.iter().map(|failure| failure.seed);
-    let mut failed = failed.chain(undecided.map(|(seed, _)| *seed));
+    let mut failed = failed.chain(undecided.iter().map(|(seed, _)| *seed));
     match failed.next() {
         None => {
-            let seeds = match options.budget {
+            let seeds = match options.time.budget {
                 Some(budget) => format!("{end}.. --for {}s", budget.as_secs_f64()),
                 None => format!("{end}..{}", end.saturating_add(1_000)),
             };
@@ -296,10 +313,10 @@ fn next_after_simulate(report: &SimulationReport, options: &Simulate) -> Option<
                 (some, 0) => format!("  # or {}", some.join(", ")),
                 (some, more) => format!("  # or {} and {more} more", some.join(", ")),
             };
-            let Campaign { scheduler, size, .. } = campaign_of(options, options.budget);
+            let Campaign { scheduler, size, .. } = campaign_of(options, options.time.budget);
             let sampling = Sampling {
-                scheduler: (scheduler != Scheduler::Latency).then_some(scheduler),
-                size: (size != WorldSize::Large).then_some(size),
+                scheduler: if scheduler == Scheduler::Latency { None } else { Some(scheduler) },
+                size: if size == WorldSize::Large { None } else { Some(size) },
             };
             let command =
                 format!("{program} replay {name}{set}{} --seed {seed}", sampling.repeated());

@@ -100,8 +100,9 @@ fn printed_outcomes<'a>(
     let mut outcomes: Vec<Outcome<'a>> = Vec::new();
     let mut error = None;
     // The index of the current protocol, and that of its first outcome.
-    let (mut current, mut first) = (0, 0);
-    in_order(options.threads(), scenarios.len(), &Progress::hidden(), work, |result| {
+    let mut current = 0;
+    let mut first = 0;
+    in_order(options.threads.count(), scenarios.len(), &Progress::hidden(), work, |result| {
         match result {
             Ok(outcome) => outcomes.push(outcome),
             Err(failure) => error = Some(failure),

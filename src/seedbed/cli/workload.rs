@@ -14,18 +14,20 @@ pub fn workload(options: &args::Workload) -> Status {
     workload.keys = options.keys.unwrap_or(workload.keys);
     workload.writes_per_key = options.writes_per_key.unwrap_or(workload.writes_per_key);
     workload.max_steps = options.max_steps.unwrap_or(workload.max_steps);
-    print::written(write(&workload, options.json));
+    print::written(write(&workload, options.output.json));
     Ok(0)
 }
 
 fn refuse_meaningless(options: &args::Workload) -> Result<(), UsageError> {
     let flag = match options.kind {
         Kind::Bank if options.keys.is_some_and(|accounts| accounts.get() == 1) => {
-            return Err(UsageError("a transfer needs two accounts: raise `--keys`".to_owned()));
+            return Err(UsageError(
+                "a transfer needs two accounts: raise `--key-count`".to_owned(),
+            ));
         }
-        Kind::Set if options.keys.is_some() => "--keys",
-        Kind::Set | Kind::Bank if options.writes_per_key.is_some() => "--writes-per-key",
-        Kind::Set | Kind::Bank if options.max_steps.is_some() => "--max-steps",
+        Kind::Set if options.keys.is_some() => "--key-count",
+        Kind::Set | Kind::Bank if options.writes_per_key.is_some() => "--max-writes-per-key",
+        Kind::Set | Kind::Bank if options.max_steps.is_some() => "--max-txn-length",
         _ => return Ok(()),
     };
     Err(UsageError(format!("`{flag}` does not apply to a {}: leave it out", options.kind.name())))

@@ -131,11 +131,11 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
     let known = |name: &str| named(catalogue, name).ok_or_else(|| bad(renamed(catalogue, name)));
     let scenario = known(&file.scenario)?;
     let is_broken = scenario.expected(&file.settings) != Expect::Holds;
-    let twin = file.kept_by.as_deref().filter(|_| is_broken).map(known).transpose()?;
+    let twin = if is_broken { file.kept_by.as_deref().map(known).transpose()? } else { None };
     let replayed = replay(scenario, twin, &file).map_err(|stale| bad(stale.to_string()))?;
     if let Some(gap) = replayed.gap {
         let reason = gap.warning(path);
-        let next = "to accept its replay, test its scenario with `seedbed::testing::test`";
+        let next = "to accept its replay, test its scenario with `TestOptions::test`";
         if is_strict() {
             return Err(Regressed { file: name, reason, next: next.to_owned() });
         }

@@ -393,7 +393,7 @@ impl Report {
             }
             (None, Source::Engine { .. }) if self.keepable().is_none() => {
                 "it can't be kept, since this scenario can only be simulated: fix its seed in a \
-                 test with `simulate_seeds`"
+                 test with `TestOptions::fixed_seeds`"
                     .to_owned()
             }
             (None, Source::Engine { variables }) => {

@@ -1,13 +1,9 @@
 //! The options of the commands that report on many scenarios.
 
-use std::ops::Range;
 use std::path::PathBuf;
-use std::time::Duration;
 
-use crate::simulate::{parse_duration, parse_seeds};
-
-use super::seeds::Shard;
-use super::values::{cores, threads};
+use super::shared::{Output, SeedRange, Sharding, Threads, TimeLimit, help};
+use super::values::first_seeds;
 
 // The options of plain `seedbed`. A doc comment would replace the program's description.
 #[derive(Debug, clap::Args)]
@@ -19,26 +15,22 @@ pub struct Overview {
     /// Selects a problem, a protocol, or the scenarios that match a pattern; may be repeated
     #[arg(long, value_name = "NAME")]
     pub only: Vec<String>,
-    /// The number of threads [default: one for each core]
-    #[arg(long, short, visible_alias = "threads", value_name = "N", value_parser = threads)]
-    pub jobs: Option<usize>,
+    #[command(flatten)]
+    pub threads: Threads,
 }
 
 impl Overview {
-    /// The number of threads to use.
-    pub fn threads(&self) -> usize {
-        self.jobs.unwrap_or_else(cores)
-    }
-
     /// The flag of an `Overview` option that the user has given, if any. It is `--verbose` only if
     /// no other option is given.
     pub fn given_flag(&self) -> Option<&'static str> {
         if !self.only.is_empty() {
             Some("--only")
-        } else if self.jobs.is_some() {
+        } else if self.threads.jobs.is_some() {
             Some("--jobs")
+        } else if self.verbose {
+            Some("--verbose")
         } else {
-            self.verbose.then_some("--verbose")
+            None
         }
     }
 }
@@ -51,13 +43,12 @@ pub struct List {
     /// Lists every scenario instead of the overview
     #[arg(long, short)]
     pub verbose: bool,
-    /// Prints one JSON object
-    #[arg(long)]
-    pub json: bool,
+    #[command(flatten)]
+    pub output: Output,
 }
 
 /// Arguments of commands that report on many scenarios.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub struct BatchArgs {
     /// Protocols, scenarios, or patterns such as `abd/*`; all scenarios if none is given
     #[arg(value_name = "SCENARIO")]
@@ -65,13 +56,10 @@ pub struct BatchArgs {
     /// The folder for reports [default: `reports`, or no files if scenarios are named]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
-    /// The number of threads
-    #[arg(long, short, visible_alias = "threads", value_name = "N")]
-    #[arg(default_value_t = cores(), value_parser = threads)]
-    pub jobs: usize,
-    /// Prints one JSON object
-    #[arg(long)]
-    pub json: bool,
+    #[command(flatten)]
+    pub threads: Threads,
+    #[command(flatten)]
+    pub output: Output,
 }
 
 impl BatchArgs {
@@ -81,19 +69,20 @@ impl BatchArgs {
     }
 }
 
+const FOR_HELP: &str = "\
+    Also simulates the scenarios for this long in all, as in `10m`, under the scheduler `mix` \
+    and from the first of `--seeds` on. An unexpected failure is shrunk and saved, and fails the \
+    command";
+
 #[derive(Clone, Debug, clap::Args)]
+#[command(mut_arg("budget", help(FOR_HELP)))]
 pub struct Run {
     #[command(flatten)]
     pub many: BatchArgs,
-    /// One seed, or a range such as 0..100, which excludes its end
-    #[arg(long, value_parser = parse_seeds, default_value = "0..1000")]
-    pub seeds: Range<u64>,
-    /// Also simulates the scenarios for this long in all, as in `10m`, under the scheduler `mix`
-    /// and from the first of `--seeds` on. An unexpected failure is shrunk and saved, and fails the
-    /// command
-    #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
-    #[arg(conflicts_with = "shard")]
-    pub budget: Option<Duration>,
+    #[command(flatten)]
+    pub range: SeedRange,
+    #[command(flatten)]
+    pub time: TimeLimit,
     /// The maximum number of seeds for each cell of the fault matrix
     #[arg(long, default_value = "200")]
     pub cell_seeds: u64,
@@ -101,17 +90,20 @@ pub struct Run {
     /// state spaces with stateright, and runs more seeds on madsim; takes much longer
     #[arg(long)]
     pub thorough: bool,
-    /// Runs shard I of N, counted from 0: every N-th scenario. Writes a file for `merge`, and exits
-    /// with 0 whatever it found. With N alone, I comes from `JOB_COMPLETION_INDEX` or
-    /// `SLURM_ARRAY_TASK_ID`
-    #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
-    pub shard: Option<Shard>,
+    #[command(flatten)]
+    pub sharding: Sharding,
 }
 
 impl Default for Run {
     fn default() -> Self {
-        let many = BatchArgs { globs: Vec::new(), out: None, jobs: cores(), json: false };
-        Run { many, seeds: 0..1000, budget: None, cell_seeds: 200, thorough: false, shard: None }
+        Run {
+            many: BatchArgs::default(),
+            range: SeedRange { seeds: 0..1000 },
+            time: TimeLimit::default(),
+            cell_seeds: 200,
+            thorough: false,
+            sharding: Sharding::default(),
+        }
     }
 }
 
@@ -119,16 +111,15 @@ impl Default for Run {
 pub struct Bugs {
     #[command(flatten)]
     pub many: BatchArgs,
-    /// One seed, or a range such as 0..100, which excludes its end
-    #[arg(long, value_parser = parse_seeds, default_value = "0..1000")]
-    pub seeds: Range<u64>,
+    #[command(flatten)]
+    pub range: SeedRange,
 }
 
 #[derive(Debug, clap::Args)]
 pub struct Cover {
     #[command(flatten)]
     pub many: BatchArgs,
-    /// The number of seeds for each scenario
-    #[arg(long, default_value = "1000")]
+    /// The seeds of each scenario: a range that begins at 0
+    #[arg(long, value_name = "0..N", value_parser = first_seeds, default_value = "0..1000")]
     pub seeds: u64,
 }

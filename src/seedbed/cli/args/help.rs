@@ -29,11 +29,14 @@ const COMMANDS: [Group; 7] = [
     ("Check a design", &["list", "check", "simulate"]),
     ("Check a recorded history", &["judge", "workload"]),
     ("Examine a failure", &["replay", "shrink", "explore", "export"]),
-    ("Report on many scenarios", &["run", "merge", "bugs", "models", "cover", "reduce"]),
+    ("Report on many scenarios", REPORTING),
     (OTHER_COMMANDS, &[]),
 ];
 
 const OTHER_COMMANDS: &str = "Other commands";
+
+/// The commands that write the reports of a whole catalogue. `-h` leaves them out.
+const REPORTING: &[&str] = &["run", "bugs", "models", "cover", "reduce"];
 
 /// The examples of the installed command: one for each way to use it.
 const EXAMPLES: [Example; 3] = [
@@ -173,8 +176,8 @@ const PAGES: [Page; 20] = [
         groups: &[
             ("What to test", &["property", "set", "from"]),
             ("Output", &["save", "html", "quiet", "json"]),
-            ("Limits", &["for", "max-transitions", "max-depth", "max-bytes"]),
-            ("The search", &["threads", "engine", "reduce", "fingerprints", "novelty", "seed"]),
+            ("Limits", &["for", "max-transitions", "max-depth", "memory"]),
+            ("The search", &["jobs", "engine", "reduce", "fingerprints", "novelty", "seed"]),
         ],
     },
     Page {
@@ -188,10 +191,10 @@ const PAGES: [Page; 20] = [
               configuration. In seedbed's manual, see docs/simulation.md, and docs/cli-options.md \
               for details of the options.",
         groups: &[
-            ("Seeds", &["seed", "seeds", "for", "until-failure", "keep-going"]),
+            ("Seeds", &["seeds", "for", "fail-fast", "keep-going", "repeat"]),
             CONFIGURATION,
-            ("Output", &["save", "html", "no-time", "quiet", "verbose", "json"]),
-            ("The runs", &["runner", "scheduler", "size", "refine", "check-determinism"]),
+            ("Output", &["keep", "save", "html", "no-time", "quiet", "verbose", "json"]),
+            ("The runs", &["runner", "scheduler", "size", "refine"]),
             ("Threads and machines", &["jobs", "shard", "out"]),
         ],
     },
@@ -224,7 +227,10 @@ const PAGES: [Page; 20] = [
         ],
         see: "In seedbed's manual, docs/databases.md shows how to record the history for `judge`.",
         groups: &[
-            ("The operations", &["count", "seed", "keys", "writes-per-key", "max-steps"]),
+            (
+                "The operations",
+                &["count", "seed", "key-count", "max-writes-per-key", "max-txn-length"],
+            ),
             ("Output", &["json"]),
         ],
     },
@@ -239,7 +245,7 @@ const PAGES: [Page; 20] = [
               docs/failures.md, and docs/cli-options.md for details of the options.",
         groups: &[
             ("The run of a seed", &["seed", "runner", "scheduler", "size", "set"]),
-            ("What to test", &["against", "property", "within"]),
+            ("What to test", &["against", "property", "within", "fail-on-violation"]),
             ("Steps to list", &["full", "node", "call", "from", "to"]),
             ("Output", &["html", "svg", "verbose", "json"]),
             ("Traces of `test`", &["confirm-command", "core"]),
@@ -323,7 +329,7 @@ const PAGES: [Page; 20] = [
     },
     Page {
         command: "cover",
-        examples: &[("cover NAME --seeds 100", "what 100 seeds visit")],
+        examples: &[("cover NAME --seeds 0..100", "what 100 seeds visit")],
         see: "`simulate` runs such seeds, and `check` explores the whole state space. In seedbed's \
               manual, docs/cli.md lists the reports.",
         groups: &[("What to test", &["seeds"]), REPORTS, THREADS],
@@ -352,9 +358,11 @@ pub struct Names<'a> {
 }
 
 /// The command line as its help shows it. Its commands are hidden from clap, which has no groups
-/// for them, so it serves only for the help.
-pub fn arranged(command: Command, names: &Names<'_>) -> Command {
-    let commands = grouped_commands(&command);
+/// for them, so it serves only for the help. `is_long` is false for `-h`.
+pub fn arranged(command: Command, names: &Names<'_>, is_long: bool) -> Command {
+    let commands = grouped_commands(&command, is_long);
+    // `--save` without a file is a former spelling, which the help does not show.
+    let command = command.mut_subcommand("simulate", |it| it.mut_arg("save", |it| it.num_args(1)));
     let runs_programs = command.find_subcommand("test").is_some();
     let examples = if runs_programs { EXAMPLES } else { EXAMPLES_OF_A_CRATE };
     let command = command.mut_subcommands(|it| {
@@ -375,7 +383,7 @@ fn heading(text: &str) -> String {
 }
 
 /// The commands under their headings, each with its summary.
-fn grouped_commands(command: &Command) -> String {
+fn grouped_commands(command: &Command, is_long: bool) -> String {
     let all = || command.get_subcommands().filter(|it| !it.is_hide_set());
     let column = 4 + all().map(|it| it.get_name().len()).max().unwrap_or(0);
     let is_grouped = |name: &str| COMMANDS.iter().any(|(_, names)| names.contains(&name));
@@ -384,7 +392,7 @@ fn grouped_commands(command: &Command) -> String {
         let named = names.iter().filter_map(|name| command.find_subcommand(name));
         let others = all().filter(|it| title == OTHER_COMMANDS && !is_grouped(it.get_name()));
         let members: Vec<&Command> = named.chain(others).collect();
-        if members.is_empty() {
+        if members.is_empty() || names == REPORTING && !is_long {
             continue;
         }
         text += &format!("{}\n", heading(title));

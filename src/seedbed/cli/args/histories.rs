@@ -1,16 +1,24 @@
 //! The options of `judge`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use crate::judge;
 use crate::judge::history::import::NilReads;
 use crate::judge::staleness::MEASURES;
 
 use super::super::layout;
-use super::values::size;
+use super::shared::{MemoryLimit, Output, help};
+use super::values::time;
+
+const MEMORY_HELP: &str = "\
+    The memory limit, such as 500M or 4G; by default two thirds of the free memory. The verdict \
+    of a model that needs more is `unknown`";
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = meanings())]
+#[command(mut_arg("memory", help(MEMORY_HELP)))]
+#[command(mut_arg("json", help("Prints one JSON object; docs/cli-judge.md describes its fields")))]
 pub struct Judge {
     /// The files with the recorded history, or folders of them; `-` for the standard input
     #[arg(required = true)]
@@ -87,21 +95,18 @@ pub struct Judge {
     /// The maximum number of search steps for each model; by default there is no limit
     #[arg(long)]
     pub budget: Option<u64>,
-    /// The memory limit, such as 500M or 4G; by default two thirds of the free memory. The verdict
-    /// of a model that needs more is `unknown`
-    #[arg(long, value_name = "SIZE", value_parser = size)]
-    pub memory: Option<u64>,
-    /// Stops after this many seconds, and prints the verdicts that are known by then; 0 for no
-    /// limit [default: 10, and 1 more for each megabyte of the history]
-    #[arg(long, value_name = "SECONDS")]
-    pub timeout: Option<u32>,
+    #[command(flatten)]
+    pub space: MemoryLimit,
+    /// Stops after this long, as in `500ms` or `2m`, and prints the verdicts that are known by
+    /// then; 0 for no limit [default: 10s, and 1s more for each megabyte of the history]
+    #[arg(long, alias = "for", value_name = "DURATION", value_parser = time)]
+    pub timeout: Option<Duration>,
     /// Prints the result for every model, not only for the strongest that hold and the weakest that
     /// are violated; and long values in full
     #[arg(long)]
     pub full: bool,
-    /// Prints one JSON object; docs/cli-judge.md describes its fields
-    #[arg(long)]
-    pub json: bool,
+    #[command(flatten)]
+    pub output: Output,
 }
 
 fn guard(text: &str) -> Result<(String, String), String> {

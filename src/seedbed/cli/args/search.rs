@@ -1,15 +1,38 @@
 //! The options of `check`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use crate::check::reduce::Reduce;
 use crate::check::{Engine, Search};
-use crate::simulate::parse_duration;
 
-use super::values::{bytes, node, page, threads};
+use super::shared::{
+    Assignments, Brevity, Focus, MemoryLimit, Output, Page, SearchLimit, Threads, TimeLimit, help,
+};
+use super::values::{bytes, node, threads};
+
+const JOBS_HELP: &str = "\
+    The number of threads; with several, stateright's counterexamples may not be the shortest \
+    [default: one for each core; 1 for stateright, and for the breadth-first search with \
+    `--for`, `--processes` or a memory limit]";
+
+const TRANSITIONS_HELP: &str = "\
+    Stops after this many transitions, including those to a known state; then seeds and the \
+    search by novelty get a last try";
+
+const FOR_HELP: &str = "\
+    Stops after this long, as in `60s`. After a fifth of that time, a search by novelty starts \
+    on the idle cores. Several scenarios share the time";
+
+const PROPERTY_HELP: &str = "\
+    Checks only the property with this name, that calls return, and that steps are well-formed. \
+    Without this option, a broken variant checks only the property that it is expected to \
+    violate";
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("jobs", help(JOBS_HELP)))]
+#[command(mut_arg("max_states", help(TRANSITIONS_HELP)))]
+#[command(mut_arg("budget", help(FOR_HELP)))]
+#[command(mut_arg("property", help(PROPERTY_HELP)))]
 pub struct Check {
     /// Each is `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
     #[arg(id = "scenario", value_name = "SCENARIO", required = true)]
@@ -30,26 +53,20 @@ pub struct Check {
     /// Not for `check`: `simulate` runs seeds
     #[arg(long, hide = true, num_args = 0..=1, default_missing_value = "0..100")]
     pub seeds: Option<String>,
-    /// The number of threads; with several, stateright's counterexamples may not be the shortest
-    /// [default: one for each core; 1 for stateright, and for the breadth-first search with
-    /// `--for`, `--processes` or a memory limit]
-    #[arg(long, short = 'j', visible_alias = "jobs", value_name = "N", value_parser = threads)]
-    pub threads: Option<usize>,
-    /// Stops after this many transitions, including those to a known state; then seeds and the
-    /// search by novelty get a last try
-    #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
-    pub max_states: Option<usize>,
+    #[command(flatten)]
+    pub threads: Threads,
+    #[command(flatten)]
+    pub limit: SearchLimit,
     /// Stops at this depth of the search
     #[arg(long)]
     pub max_depth: Option<usize>,
-    /// Stops when the process has used this many bytes of memory, or a size such as 250M [default:
-    /// two thirds of the memory that is free on the machine or in its container]
-    #[arg(long, value_parser = bytes)]
-    pub max_bytes: Option<u64>,
-    /// Stops after this long, as in `60s`. After a fifth of that time, a search by novelty starts
-    /// on the idle cores. Several scenarios share the time
-    #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
-    pub budget: Option<Duration>,
+    #[command(flatten)]
+    pub space: MemoryLimit,
+    /// The former spelling of `--memory`, in which a number alone counts bytes
+    #[arg(long, hide = true, value_parser = bytes, conflicts_with = "memory")]
+    max_bytes: Option<u64>,
+    #[command(flatten)]
+    pub time: TimeLimit,
     /// Stores a 64-bit fingerprint of each state (hash compaction; compact engine only). The report
     /// gives the probability that a state was missed, and the verdict is never `holds`
     #[arg(long)]
@@ -65,25 +82,25 @@ pub struct Check {
     /// Saves the counterexample as a trace file
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
-    /// Writes the counterexample to this file, as a page that steps through its diagram and states
-    #[arg(long, value_name = "FILE", value_parser = page)]
-    pub html: Option<PathBuf>,
-    /// Checks only the property with this name, that calls return, and that steps are well-formed.
-    /// Without this option, a broken variant checks only the property that it is expected to
-    /// violate
-    #[arg(long, value_name = "NAME")]
-    pub property: Option<String>,
-    /// Changes a setting, as in `--set clients=3`; `--help` lists all
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub set: Vec<String>,
-    /// Prints only one line for each scenario, with its verdict
-    #[arg(long, short, conflicts_with = "json")]
-    pub quiet: bool,
-    /// Prints one JSON object
-    #[arg(long)]
-    pub json: bool,
+    #[command(flatten)]
+    pub page: Page,
+    #[command(flatten)]
+    pub focus: Focus,
+    #[command(flatten)]
+    pub assignments: Assignments,
+    #[command(flatten)]
+    pub brevity: Brevity,
+    #[command(flatten)]
+    pub output: Output,
     #[command(flatten)]
     pub scale: ScaleArgs,
+}
+
+impl Check {
+    /// The memory limit in bytes, if the user has set one.
+    pub fn bytes_max(&self) -> Option<u64> {
+        self.space.memory.or(self.max_bytes)
+    }
 }
 
 #[derive(Debug, clap::Args)]

@@ -1,79 +1,102 @@
 //! The options of `simulate` and `merge`.
 
 use std::ops::Range;
-use std::path::PathBuf;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
 
-use clap::ValueEnum;
 use clap::builder::ArgPredicate;
+use clap::{Arg, ArgAction, ValueEnum};
 use serde::{Deserialize, Serialize};
 
-use crate::run::Runner;
 use crate::simulate::seeds::parse_open_seeds;
-use crate::simulate::{Campaign, Scheduler, WorldSize, parse_duration};
+use crate::simulate::{Campaign, Scheduler, WorldSize};
 
-use super::scheduler;
-use super::values::{cores, page, threads};
+use super::shared::{
+    Assignments, Brevity, Focus, Host, Output, Page, Sharding, Threads, TimeLimit, help,
+};
+
+const FOR_HELP: &str = "\
+    Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks that run, \
+    and saves it in `target/seedbed/` or at `--save FILE`. Several scenarios share the time";
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("budget", help(FOR_HELP)))]
+#[command(mut_arg("shard", |option| {
+    option.conflicts_with_all(["fail_fast", "keep", "save", "html", "property", "size"])
+}))]
 pub struct Simulate {
     #[command(flatten)]
     pub job: Seeds,
-    /// Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks that run,
-    /// and saves it in `target/seedbed/` or at `--save FILE`. Several scenarios share the time
-    #[arg(id = "budget", long = "for", value_name = "DURATION", value_parser = parse_duration)]
-    pub budget: Option<Duration>,
+    #[command(flatten)]
+    pub time: TimeLimit,
     /// With `--for`, goes on after a seed has failed, until 1,000 have failed or are undecided
-    #[arg(long, requires = "budget", conflicts_with = "until_failure")]
+    #[arg(long, requires = "budget", conflicts_with = "fail_fast")]
     pub keep_going: bool,
     #[command(flatten)]
     pub sampling: Sampling,
-    /// The number of threads; it does not change the results
-    #[arg(long, short, visible_alias = "threads", value_name = "N")]
-    #[arg(default_value_t = cores(), value_parser = threads)]
-    pub jobs: usize,
+    #[command(flatten)]
+    pub threads: Threads,
     /// Stops at the first seed that fails
+    #[arg(long, alias = "until-failure")]
+    pub fail_fast: bool,
+    /// Shrinks the run of the first seed that fails, and keeps it as a regression trace
     #[arg(long)]
-    pub until_failure: bool,
-    /// Saves the trace of the first seed that fails; without a file name, shrinks it and adds it to
-    /// the regression corpus
+    pub keep: bool,
+    // Without a file, this is the former spelling of `--keep`.
+    /// Saves the trace of the first seed that fails
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
-    /// Writes the first failing run to this file, as a page that steps through it
-    #[arg(long, value_name = "FILE", value_parser = page)]
-    pub html: Option<PathBuf>,
-    /// Checks only the property with this name, that calls return, and that steps are well-formed
-    #[arg(long, value_name = "NAME")]
-    pub property: Option<String>,
-    /// Runs part I of N of the seeds, counted from 0, writes a file for `merge`, and exits with 0
-    /// whatever it found. With N alone, I comes from `JOB_COMPLETION_INDEX` or
-    /// `SLURM_ARRAY_TASK_ID`
-    #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
-    #[arg(conflicts_with_all = ["until_failure", "save", "html", "property"])]
-    #[arg(conflicts_with_all = ["budget", "size"])]
-    pub shard: Option<Shard>,
+    #[command(flatten)]
+    pub page: Page,
+    #[command(flatten)]
+    pub focus: Focus,
+    #[command(flatten)]
+    pub sharding: Sharding,
     /// The folder for the shard's file; by default the current one
     #[arg(long, requires = "shard")]
     pub out: Option<PathBuf>,
-    /// Omits the elapsed time, so that equal results give byte-identical output
-    #[arg(long)]
-    pub no_time: bool,
     #[command(flatten)]
     pub verbosity: Verbosity,
-    /// Prints one JSON object
-    #[arg(long)]
-    pub json: bool,
+    #[command(flatten)]
+    pub output: Output,
+}
+
+impl Simulate {
+    /// The file that `--save` names.
+    pub fn trace_file(&self) -> Option<&Path> {
+        self.save.as_ref()?.as_deref()
+    }
+
+    /// Whether the first failure becomes a regression trace.
+    pub fn keeps_failure(&self) -> bool {
+        self.keep || self.save == Some(None)
+    }
 }
 
 // How much the report of some seeds says.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct Verbosity {
-    /// Prints only one line for each scenario, with its verdict
-    #[arg(long, short, conflicts_with_all = ["json", "verbose"])]
-    pub quiet: bool,
+    /// Omits the elapsed time, so that equal results give byte-identical output
+    #[arg(long)]
+    pub no_time: bool,
+    #[command(flatten)]
+    pub brevity: Brevity,
     /// Prints all settings, and not only those of `--set`, and where in the runs the faults were
-    #[arg(long, short)]
+    #[arg(long, short, conflicts_with = "quiet")]
     pub verbose: bool,
+}
+
+// The seed that `replay` or `explore` runs, and the arguments that apply only to a seed.
+#[derive(Clone, Copy, Debug, clap::Args)]
+#[command(mut_group("Sampling", |group| group.requires("seed")))]
+#[command(mut_arg("runner", |option| option.requires("seed")))]
+pub struct OneSeed {
+    /// Runs this seed of the scenario's large configuration
+    #[arg(long, alias = "seeds")]
+    pub seed: Option<u64>,
+    #[command(flatten)]
+    pub sampling: Sampling,
+    #[command(flatten)]
+    pub host: Host,
 }
 
 // The arguments that determine the run of a seed, besides the settings.
@@ -104,8 +127,21 @@ impl Sampling {
     }
 }
 
+/// The former spelling of `--repeat 2`.
+const TWICE: &str = "check-determinism";
+
+/// Whether the value of `--repeat` asks for a second run.
+fn is_twice(text: &str) -> Result<bool, String> {
+    match text {
+        "1" => Ok(false),
+        "2" => Ok(true),
+        _ => Err("a seed of a scenario runs 1 or 2 times".to_owned()),
+    }
+}
+
 // The arguments of `simulate` on which its results depend.
 #[derive(Clone, Debug, PartialEq, clap::Args, Serialize, Deserialize)]
+#[command(arg = Arg::new(TWICE).long(TWICE).action(ArgAction::SetTrue).hide(true))]
 pub struct Seeds {
     /// `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
     pub scenario: String,
@@ -114,20 +150,20 @@ pub struct Seeds {
     #[arg(long, visible_alias = "seed", value_parser = parse_open_seeds, default_value = "0..100")]
     #[arg(default_value_if("budget", ArgPredicate::IsPresent, "0.."))]
     pub seeds: Range<u64>,
-    /// The engine that runs the seeds
-    #[arg(long, value_enum, default_value_t)]
-    pub runner: Runner,
+    #[command(flatten)]
+    #[serde(rename = "runner")]
+    pub host: Host,
     /// Tests that every simulated run is also a path of the model checker (refinement)
     #[arg(long, alias = "lift")]
     pub refine: bool,
-    /// Runs every seed twice, and reports the first event that differs.
-    ///
-    /// By default, one seed in a hundred is run twice.
-    #[arg(long)]
+    /// Runs each seed this many times, 1 or 2, and reports the first event that differs. One seed
+    /// in a hundred always runs twice
+    #[arg(long = "repeat", value_name = "N", action = ArgAction::Set, value_parser = is_twice)]
+    #[arg(default_value = "1", default_value_if(TWICE, "true", "2"), conflicts_with = TWICE)]
     pub check_determinism: bool,
-    /// Changes a setting, as in `--set crashes=2`; `--help` lists all
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub set: Vec<String>,
+    #[command(flatten)]
+    #[serde(rename = "set")]
+    pub assignments: Assignments,
     /// In the file of a shard, the scheduler of its command, unless that is the default.
     #[arg(skip)]
     #[serde(default, rename = "scheduler", skip_serializing_if = "Option::is_none")]
@@ -144,52 +180,15 @@ pub struct Merge {
     /// The folder for the reports of `run`
     #[arg(long)]
     pub out: Option<PathBuf>,
-    /// The number of threads
-    #[arg(long, short, visible_alias = "threads", value_name = "N")]
-    #[arg(default_value_t = cores(), value_parser = threads)]
-    pub jobs: usize,
+    #[command(flatten)]
+    pub threads: Threads,
     /// For shards of `simulate`, saves the shortest trace that violates the same property as the
     /// first failing seed
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
-    /// Omits the elapsed time, so that equal results give byte-identical output
-    #[arg(long)]
-    pub no_time: bool,
     #[command(flatten)]
     pub verbosity: Verbosity,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
-}
-
-const SHARDS_MAX: usize = 1_000_000;
-
-/// One of several shards, counted from 0.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shard {
-    pub index: usize,
-    pub of: usize,
-}
-
-impl Shard {
-    /// Reads `I/N`, or `N` alone where a scheduler has numbered this job.
-    pub fn parse(text: &str) -> Result<Shard, String> {
-        let number =
-            |text: &str| text.trim().parse().map_err(|_| format!("`{text}` is not a number"));
-        let (index, of) = match text.split_once('/') {
-            Some((index, of)) => (number(index)?, number(of)?),
-            None => (scheduler::shard_index(number(text)?)?, number(text)?),
-        };
-        if of > SHARDS_MAX {
-            return Err(format!("there are at most {SHARDS_MAX} shards"));
-        } else if index >= of {
-            return Err(format!("there is no shard {index} of {of}: shards are numbered from 0"));
-        }
-        Ok(Shard { index, of })
-    }
-
-    /// This shard's part of a range of seeds.
-    pub fn seeds(self, all: &Range<u64>) -> Range<u64> {
-        seedbed_support::shards::seeds_of(self.index, self.of, all)
-    }
 }

@@ -2,37 +2,35 @@
 
 use std::path::PathBuf;
 
-use crate::run::Runner;
 use crate::trace::shrink::ShrinkOptions;
 use crate::trace::svg::Scale;
 
-use super::seeds::Sampling;
-use super::values::{cores, page, threads};
+use super::seeds::OneSeed;
+use super::shared::{Assignments, Focus, SearchLimit, help};
+use super::values::{cores, first_seeds, page, threads};
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(mut_group("Sampling", |group| group.requires("seed")))]
+#[command(mut_arg("set", |option| option.requires("seed")))]
 #[doc(hidden)]
 #[non_exhaustive]
 pub struct Replay {
     /// A trace file, or a scenario with `--seed`
     #[arg(value_name = "TRACE|SCENARIO")]
     pub what: String,
-    /// Replays this seed of the scenario's large configuration
-    #[arg(long, conflicts_with = "against")]
-    pub seed: Option<u64>,
     #[command(flatten)]
-    pub sampling: Sampling,
-    /// The engine that runs the seed
-    #[arg(long, value_enum, default_value_t, requires = "seed")]
-    pub runner: Runner,
+    pub run: OneSeed,
     /// Replays the trace against another variant of the protocol. A step that this variant can't
     /// take is replaced by the most similar one, or left out
-    #[arg(long, value_name = "SCENARIO")]
+    #[arg(long, value_name = "SCENARIO", conflicts_with = "seed")]
     pub against: Option<String>,
     /// Tests whether the trace is feasible within these time bounds, such as `drift=1`. The bounds
     /// are `delay`, `drift`, `pause`, `patience`, `shortest_partition` and `bandwidth`
     #[arg(long, value_name = "KEY=VALUE", conflicts_with_all = ["seed", "against"])]
     pub within: Vec<String>,
+    /// Exits with 1 if the run violates a property, with 0 if it does not, and with 3 if it has no
+    /// verdict. Otherwise 1 means that the result differs from the one that the trace records
+    #[arg(long)]
+    pub fail_on_violation: bool,
     /// Lists every step, with all its state changes. Otherwise the listing of a long run leaves out
     /// the steps that the violation does not need
     #[arg(long)]
@@ -56,12 +54,10 @@ pub struct Replay {
     /// Writes the run to this file, as a page that steps through its diagram and states
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
-    /// Checks only the property with this name, that calls return, and that steps are well-formed
-    #[arg(long, value_name = "NAME")]
-    pub property: Option<String>,
-    /// Changes a setting; needs `--seed`
-    #[arg(long, value_name = "KEY=VALUE", requires = "seed")]
-    pub set: Vec<String>,
+    #[command(flatten)]
+    pub focus: Focus,
+    #[command(flatten)]
+    pub assignments: Assignments,
     /// Prints all settings of a seed, and not only those of `--set`
     #[arg(long, short, requires = "seed")]
     pub verbose: bool,
@@ -103,6 +99,11 @@ pub struct Export {
 }
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("max_states", help(format!(
+    "The maximum number of transitions that the model checker takes to find a shortest \
+     counterexample; 0 skips that search [default: {}]",
+    ShrinkOptions::default().states_max
+))))]
 #[doc(hidden)]
 #[non_exhaustive]
 pub struct Shrink {
@@ -116,19 +117,16 @@ pub struct Shrink {
     /// Writes the shrunk trace to this file, as a page that steps through its diagram and states
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
-    /// The maximum number of seeds to try for each broken variant
-    #[arg(long, default_value = "20000")]
+    /// The seeds to try for each broken variant: a range that begins at 0
+    #[arg(long, value_name = "0..N", value_parser = first_seeds, default_value = "0..20000")]
     pub seeds: u64,
     /// The maximum number of steps to replay, summed over all candidate traces
     #[arg(long, default_value_t = ShrinkOptions::default().steps_max)]
     pub max_steps: u64,
-    /// The maximum number of transitions that the model checker takes to find a shortest
-    /// counterexample; 0 skips that search
-    #[arg(long = "max-transitions", visible_alias = "max-states", value_name = "N")]
-    #[arg(default_value_t = ShrinkOptions::default().states_max)]
-    pub max_states: usize,
+    #[command(flatten)]
+    pub limit: SearchLimit,
     /// The number of threads
-    #[arg(long, short, visible_alias = "threads", value_name = "N")]
+    #[arg(long, short, alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Prints one JSON object

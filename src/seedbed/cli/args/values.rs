@@ -1,8 +1,10 @@
 //! The values that options of several commands take.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 pub use seedbed_support::parallel::cores;
+use seedbed_support::parse::{parse_seeds, parse_time};
 
 /// A number of threads.
 pub fn threads(text: &str) -> Result<usize, String> {
@@ -17,6 +19,23 @@ pub fn size(text: &str) -> Result<u64, String> {
 /// A number of bytes, or a size with its unit.
 pub fn bytes(text: &str) -> Result<u64, String> {
     text.parse().or_else(|_| size(text))
+}
+
+/// A time, which may be zero. A number alone counts seconds.
+pub fn time(text: &str) -> Result<Duration, String> {
+    parse_time(text, Duration::from_secs(1))
+}
+
+/// The number of seeds in a range that begins at 0. A number alone is that number of seeds.
+pub fn first_seeds(text: &str) -> Result<u64, String> {
+    if let Ok(count) = text.parse() {
+        return Ok(count);
+    }
+    let seeds = parse_seeds(text)?;
+    if seeds.start != 0 {
+        return Err("the range must begin at 0, as in 0..1000".to_owned());
+    }
+    Ok(seeds.end)
 }
 
 /// The file for a page. A page must not replace the trace that it shows.
