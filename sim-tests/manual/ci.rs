@@ -8,6 +8,7 @@ use super::simulation::token;
 
 #[test]
 fn a_test_names_its_seeds() {
+    TestOptions::new().fixed_seeds([1, 1684]).simulate(token()).assert_violated("one token");
     token().simulate_seeds([1, 1684]).assert_violated("one token");
 }
 
