@@ -1,6 +1,6 @@
 //! The results as JUnit XML, with the names that nextest gives to suites, classes and tests.
 
-use seedbed_libtest::junit::escaped;
+use seedbed_support::markup::escaped_for_xml as escaped;
 
 use crate::outcome::{Outcome, Status};
 

@@ -12,7 +12,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use same_file::Handle;
-use seedbed_support::markup;
+use seedbed_support::markup::escaped_for_xml as escaped;
 use seedbed_support::output::replace_file;
 use seedbed_support::sorting::CompactSort;
 
@@ -280,11 +280,6 @@ fn testcase(case: &TestCase, names: &mut Names, more: &str, inside: Option<Strin
         Some(inside) => writeln!(xml, ">{inside}</testcase>"),
     };
     xml
-}
-
-/// Escapes a text for XML, which can't represent U+FFFE and U+FFFF.
-pub fn escaped(text: &str) -> String {
-    markup::escaped(&text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
 
 /// Formats test cases as a standalone JUnit XML document.

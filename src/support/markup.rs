@@ -14,6 +14,11 @@ pub fn svg((width, height): (usize, usize), class: &str, style: &str, body: &str
     )
 }
 
+/// Escapes a text for XML, which can't represent U+FFFE and U+FFFF.
+pub fn escaped_for_xml(text: &str) -> String {
+    escaped(&text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
+}
+
 /// Style sheets and scripts that are copied into a page. They are part of the program, and are not
 /// escaped.
 #[derive(Clone, Copy, Debug)]
