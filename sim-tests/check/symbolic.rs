@@ -180,6 +180,27 @@ fn a_world_that_is_left_to_the_explicit_search_is_no_pass() {
 }
 
 #[test]
+fn states_are_counted_exactly_or_not_at_all() {
+    let boot = |_: &mut Toy, _, ctx: &mut Context<Toy>| ctx.arm(0, 1);
+    let count_to_seven = |toy: &mut Toy, _: Input<Toy>, ctx: &mut Context<Toy>| {
+        toy.log.push(0);
+        if toy.log.len() < 7 {
+            ctx.arm(0, 1);
+        }
+    };
+    let report_on = |nodes| {
+        let world = toys(quiet(nodes), boot, count_to_seven);
+        let scenario = world.each_node("short", |toy| toy.log.len() < 8);
+        checked(&scenario.into(), Engine::Symbolic, CheckOptions::default())
+    };
+    let counted = report_on(21);
+    assert_eq!((counted.verdict, counted.states as u64), (CheckOutcome::Holds, 1 << 63));
+    let refused = report_on(22).to_string();
+    assert!(refused.contains("than 64 bits can count"), "{refused}");
+    assert!(refused.contains("at least 18446744073709551615 states"), "{refused}");
+}
+
+#[test]
 fn a_world_whose_messages_are_all_ignored_is_idle() {
     let boot = |_: &mut Toy, _, ctx: &mut Context<Toy>| ctx.send(N0, 0);
     let scenario = toys(quiet(2), boot, |_, _, _| {}).in_the_end("fine", |_| true);

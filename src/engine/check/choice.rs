@@ -101,7 +101,7 @@ impl Timetable {
     /// The allowance of an attempt that gets at least one part in `share` of the work so far.
     fn allowance(&self, share: u64) -> Allowance {
         let work = self.searched * WORK_PER_TRANSITION;
-        Allowance { least: work / share, most: work * FACTOR_MAX }
+        Allowance { least: work / share, most: work * FACTOR_MAX, is_alone: false }
     }
 }
 

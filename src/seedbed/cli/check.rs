@@ -110,13 +110,13 @@ fn refuse_options_of_other_engines(options: &Check) -> Result<(), UsageError> {
     let is_compact = options.engine.search() == Search::Compact && !is_symbolic;
     let is_reduced = !matches!(how(options).reduce, Reduce::None | Reduce::Dead);
     let refused = [
-        (is_reduced && !is_compact, "--reduce"),
-        (is_symbolic && options.max_depth.is_some(), "--max-depth"),
-        (is_symbolic && options.fingerprints, "--fingerprints"),
+        (is_reduced && !is_compact, "this `--reduce`"),
+        (is_symbolic && options.max_depth.is_some(), "`--max-depth`"),
+        (is_symbolic && options.fingerprints, "`--fingerprints`"),
     ];
     match refused.into_iter().find(|it| it.0) {
         Some((_, flag)) => Err(UsageError(format!(
-            "only the compact engine supports `{flag}`: leave out `--engine`"
+            "only the compact engine supports {flag}: leave out `--engine`"
         ))),
         None => Ok(()),
     }

@@ -163,8 +163,15 @@ impl Report {
 
     /// Notes why the search has gone without subsumption, if its settings ask for that.
     pub(super) fn note_refused_subsumption(&mut self, obstacle: Option<&str>) {
-        let obstacle = obstacle.filter(|_| self.settings.subsumption == Some(true));
-        self.notes.extend(obstacle.map(|why| format!("subsumption is refused: {why}")));
+        let obstacle = match self.symbolic {
+            Some(_) => Some("the search is symbolic"),
+            None => obstacle,
+        };
+        if let Some(why) = obstacle
+            && self.settings.subsumption == Some(true)
+        {
+            self.notes.push(format!("subsumption is refused: {why}"));
+        }
     }
 
     /// Describes how this report differs from another engine's result in the same world, if both
@@ -303,6 +310,9 @@ impl Report {
         let mut engine = self.engine.name();
         if let Some(summary) = &self.symbolic {
             engine = "symbolic";
+            if self.states == usize::MAX {
+                size.insert_str(0, "at least ");
+            }
             if self.verdict.stop().is_some() && !summary.proved.is_empty() {
                 writeln!(f, "  what is proved: {}", quoted(&summary.proved))?;
             }

@@ -104,10 +104,9 @@ impl AnyScenario {
         }
         let Report { verdict, settings, trace, cycle, only_property, .. } = found;
         let agreement = agreement_of_check(self.expected(&report.settings), &verdict);
-        let notes = vec![format!(
-            "the counts are those of the breadth-first search of {}",
-            report.settings
-        )];
+        let search = if report.symbolic.is_some() { "symbolic" } else { "breadth-first" };
+        let notes =
+            vec![format!("the counts are those of the {search} search of {}", report.settings)];
         let (exhausted, evidence, missing_marks, skipping_run) = Default::default();
         Report {
             verdict,

@@ -56,6 +56,10 @@ impl Symbolic<'_> {
 
     /// Names the largest factor of the states so far.
     pub(super) fn cause_of_size(&self) -> String {
+        if self.is_exhausted {
+            return "all states are known, but deadlocks, `in_the_end` and liveness need more work"
+                .to_owned();
+        }
         let keys = (0..self.keys.len()).map(|index| self.keys.get(id_at(index)).common);
         let histories_per_key = self.keys.len() / DigestSet::from_iter(keys).len().max(1);
         let mut most_times = (0, NodeId(0));

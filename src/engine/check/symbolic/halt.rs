@@ -50,6 +50,8 @@ pub enum Obstacle {
     Retransmissions,
     #[error("more than {MESSAGES_MAX} messages between two nodes")]
     ManyMessages,
+    #[error("worlds with more states than 64 bits can count")]
+    ManyStates,
     #[error("steps that read two nodes")]
     TwoNodes,
     #[error("properties of the quiescent state with `ignored=deferred`")]

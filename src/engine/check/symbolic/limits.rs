@@ -38,16 +38,18 @@ const BYTES_PER_SLOT: u64 = 1_500;
 const EDGES_MAX: usize = 3 << 30;
 
 /// How much work a search may do before it gives way to the explicit search.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub struct Allowance {
     /// The work that it may do in any case. Each state that it finds adds some more.
     pub least: u64,
     /// The most work before all states are known. The world may be infinite.
     pub most: u64,
+    /// Whether no explicit search looks for violations near the start, so that this one must.
+    pub is_alone: bool,
 }
 
 impl Allowance {
-    pub const UNLIMITED: Allowance = Allowance { least: u64::MAX, most: u64::MAX };
+    pub const UNLIMITED: Allowance = Allowance { least: u64::MAX, most: u64::MAX, is_alone: true };
 }
 
 /// The share of a limit on memory, if that is less than the usual number.
@@ -80,7 +82,7 @@ impl Symbolic<'_> {
         let work = self.diagram.work;
         let states = self.states.saturating_add(self.states_in_progress);
         self.progress.at(states);
-        let Allowance { least, most } = self.allowance;
+        let Allowance { least, most, .. } = self.allowance;
         let per_state =
             if self.instance.timed() { WORK_PER_TIMED_STATE } else { WORK_PER_UNTIMED_STATE };
         let mut earned = least.saturating_add(states.saturating_mul(per_state));
@@ -91,6 +93,8 @@ impl Symbolic<'_> {
         let is_spent = |limit: &usize| work / WORK_PER_TRANSITION >= *limit as u64;
         if self.encoding.links.longest > MESSAGES_MAX {
             Some(Obstacle::ManyMessages.into())
+        } else if self.states == u64::MAX {
+            Some(Obstacle::ManyStates.into())
         } else if self.evaluator.must_stop_merging() {
             Some(Halt::CannotMerge)
         } else if let Some(limit) = self.options.states_max.filter(is_spent) {

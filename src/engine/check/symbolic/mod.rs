@@ -277,6 +277,10 @@ impl<'a> Symbolic<'a> {
         if let Some(violating) = explored? {
             return self.counterexample(&violating, &|_| None);
         }
+        // The evidence for a property is a difference of counts, so these must be exact.
+        if self.states == u64::MAX {
+            return Err(Obstacle::ManyStates.into());
+        }
         self.is_exhausted = true;
         let values = Vec::from_iter(self.encoding.nodes.iter().map(|it| it.values().len()));
         self.recurrence = Recurrence::of(self.steps.moves.iter().collect(), &values);

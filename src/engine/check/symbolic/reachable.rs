@@ -10,7 +10,6 @@ use super::Symbolic;
 use super::diagram::Set;
 use super::halt::Halt;
 use super::keys::Rank;
-use super::limits::Allowance;
 use super::regions::Region;
 use super::steps::Top;
 use super::successors::Job;
@@ -37,7 +36,7 @@ impl Symbolic<'_> {
         for key in starts.keys() {
             self.add_to(&mut frontier, key, starts.get(key));
         }
-        if self.allowance == Allowance::UNLIMITED {
+        if self.allowance.is_alone {
             self.breadth_first = Some(self.begin_breadth_first());
         }
         while let Some(((_, key), ())) = frontier.keys.pop_first() {

@@ -137,7 +137,7 @@ impl Symbolic<'_> {
     /// The reached states that the interpreter audits.
     fn audited(&self) -> Vec<World> {
         let count = SAMPLES_MAX.min(SAMPLES_MIN + self.states / STATES_PER_SAMPLE);
-        self.samples(&self.reached, count.min(2 * self.states))
+        self.samples(&self.reached, count.min(self.states.saturating_mul(2)))
     }
 
     /// Tests on a sample that the reached states have all their successors, and violate no

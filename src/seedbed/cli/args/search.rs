@@ -16,8 +16,8 @@ const JOBS_HELP: &str = "\
     `--for`, `--processes` or a memory limit]";
 
 const TRANSITIONS_HELP: &str = "\
-    Stops after this many transitions, including those to a known state; then seeds and the \
-    search by novelty get a last try";
+    Stops after this many transitions, including those to a known state; after the explicit \
+    search, seeds and the search by novelty then get a last try";
 
 const FOR_HELP: &str = "\
     Stops after this long, as in `60s`. After a fifth of that time, a search by novelty starts \
@@ -71,7 +71,7 @@ pub struct Check {
     /// gives the probability that a state was missed, and the verdict is never `holds`
     #[arg(long)]
     pub fingerprints: bool,
-    /// The state-space reduction (compact engine only); it does not change the verdict
+    /// The state-space reduction; it does not change the verdict. Only the compact engine has all
     /// [default: dead, or none for a scenario that reproduces a published count]
     #[arg(long, value_enum)]
     pub reduce: Option<Reduce>,
