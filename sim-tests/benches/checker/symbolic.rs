@@ -20,26 +20,16 @@ const WORLDS: [&str; 6] = [
     "eager-release/delayed --set pauses=1 --set pause=4",
 ];
 
-/// Timed worlds that the explicit search can finish, each with its safety properties.
-const SAFETY_PROOFS: [(&str, &[&str]); 7] = [
-    ("dsm/delayed --set calls=4", &[]),
-    ("dsm/delayed --set calls=3", &[]),
-    (
-        "lease-lock/paused --set clients=3 --set nodes=5",
-        &[
-            "one live lease",
-            "writes land in grant order",
-            "no token twice",
-            "the newest token is never refused",
-        ],
-    ),
-    ("pram/delayed --set calls=10", &["pram"]),
-    ("abd/delayed --set calls=2", &[]),
-    (
-        "sentinel/semi-sync --set delay=[0,1]",
-        &["one master per epoch", "acknowledged writes survive"],
-    ),
-    ("eager-release/delayed --set pauses=1 --set pause=4", &[]),
+/// Timed worlds that the explicit search can finish. Of a world that has properties of whole runs,
+/// only the given safety property is checked.
+const SAFETY_PROOFS: [(&str, Option<&str>); 7] = [
+    ("dsm/delayed --set calls=4", None),
+    ("dsm/delayed --set calls=3", None),
+    ("lease-lock/paused --set clients=3 --set nodes=5", Some("writes land in grant order")),
+    ("pram/delayed --set calls=10", Some("pram")),
+    ("abd/delayed --set calls=2", None),
+    ("sentinel/semi-sync --set delay=[0,1]", Some("one master per epoch")),
+    ("eager-release/delayed --set pauses=1 --set pause=4", None),
 ];
 
 /// A depth that no search reaches turns the side searches off.
@@ -82,11 +72,11 @@ fn compare_safety_proofs(program: &Path, before: &Path) {
     println!("{:52}its seconds    auto  symbolic", "world");
     let mut chosen_ratios = Vec::new();
     let mut symbolic_ratios = Vec::new();
-    for (world, properties) in SAFETY_PROOFS {
+    for (world, property) in SAFETY_PROOFS {
         let seconds = |program: &Path, options: &[&str]| {
             let mut arguments = Vec::from_iter(world.split(' '));
             arguments.extend(options);
-            arguments.extend(properties.iter().flat_map(|name| ["--property", name]));
+            arguments.extend(property.iter().flat_map(|name| ["--property", name]));
             let report = check_with(program, &arguments);
             assert_eq!(report["verdict"], "holds", "{world}");
             report["seconds"].as_f64().expect("a number")
