@@ -83,8 +83,8 @@ fn the_quickstart_builds_only_its_protocols() {
     assert_eq!(added, families.map(|family| format!("seedbed-models-{family}")));
 }
 
-/// `cargo package` does not find a dependency with `publish = false`, so `.ci/install-packages`
-/// would fail.
+/// `cargo package` does not find a dependency with `publish = false`, so
+/// `.ci/release/install-packages` would fail.
 #[test]
 fn each_part_of_the_command_can_be_packaged_with_its_licence() {
     let tree = tree(&["-p", "models", "--edges", "normal"], "none");

@@ -3,7 +3,7 @@
 name: release
 on:
   push: { tags: ["v*"] }
-  pull_request: { paths: [.github/workflows/release.yml, .ci/archive] }
+  pull_request: { paths: [.github/workflows/release.yml, .ci/release/archive] }
 permissions: { contents: read }
 jobs:
   build:
@@ -34,7 +34,7 @@ jobs:
       - name: The command `cargo seedbed` starts
         run: |
           "target/$TARGET/release/examples/cargo-seedbed" --version
-      - run: .ci/archive "target/$TARGET/release" "$TARGET" .
+      - run: .ci/release/archive "target/$TARGET/release" "$TARGET" .
       - name: The tag is the version, where `cargo binstall` looks for the archive
         if: github.ref_type == 'tag'
         run: ls "seedbed-$GITHUB_REF_NAME-$TARGET.tar.gz"

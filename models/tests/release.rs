@@ -42,7 +42,7 @@ fn binstall_finds_both_programs_in_the_archive() {
     let examples = folder.path().join("examples");
     std::fs::create_dir(&examples).expect("it can be made");
     std::fs::copy(&program, examples.join("cargo-seedbed")).expect("it can be copied");
-    let mut pack = Command::new(root().join(".ci/archive"));
+    let mut pack = Command::new(root().join(".ci/release/archive"));
     output_of(pack.arg(folder.path()).arg(TARGET).arg(folder.path()));
 
     for (package, program) in [("models", "seedbed"), ("cargo-seedbed", "cargo-seedbed")] {
@@ -54,7 +54,7 @@ fn binstall_finds_both_programs_in_the_archive() {
         let wanted = binstall(package, program, "bin-dir");
         assert!(files.lines().any(|file| file == wanted), "{wanted} is not among\n{files}");
     }
-    assert!(read(".github/workflows/release.yml").contains("run: .ci/archive "));
+    assert!(read(".github/workflows/release.yml").contains("run: .ci/release/archive "));
 }
 
 #[test]
