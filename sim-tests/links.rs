@@ -11,6 +11,7 @@ pub(crate) fn pages() -> Vec<PathBuf> {
         "examples/histories",
         "models",
         "reports",
+        "reports/findings",
         "reports/regressions",
         "src",
     ];

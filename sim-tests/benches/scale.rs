@@ -1,6 +1,6 @@
 //! What a state of the Paxos yardstick costs with several threads, with several processes on
 //! timely, collapsed and on disk; and what it costs as there are more of them. Then what limits the
-//! speed-up of five worlds with many threads. The figures are in `reports/checker.md`.
+//! speed-up of five worlds with many threads. The figures are in `reports/findings/checker.md`.
 //!
 //! Each process is one of this program, so that its CPU seconds and its memory are its own.
 //! `CLIENTS=3,6,20 cargo bench --bench scale` says which sizes the second table has, and

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Runs published test suites under the `cargo-seedbed` of the PATH, and prints the tables of
-reports/existing-tests.md. Fails if a result is worse than suites.toml says."""
+reports/findings/existing-tests.md. Fails if a result is worse than suites.toml says."""
 
 import argparse
 import json

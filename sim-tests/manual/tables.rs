@@ -52,7 +52,7 @@ fn seconds(text: &str) -> Option<f64> {
 
 #[test]
 fn no_deep_bug_counts_as_found_after_the_limit_of_its_column() {
-    let page = read("reports/finding-bugs.md");
+    let page = read("reports/findings/finding-bugs.md");
     let section = page.split("\n#").find(|section| section.starts_with("# Deep bugs"));
     let mut rows = rows(section.expect("the page has this section"));
     let head = rows.next().expect("it has a table");

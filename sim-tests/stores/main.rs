@@ -1,5 +1,5 @@
-//! The bugs of Rust stores in reports/crash-bugs.md, and their controls. A promise is a key that
-//! has been stored, and a setup stores the key `old`.
+//! The bugs of Rust stores in reports/findings/crash-bugs.md, and their controls. A promise is a
+//! key that has been stored, and a setup stores the key `old`.
 
 mod fjall;
 mod jammdb;

@@ -1,4 +1,5 @@
-//! Each workload of reports/service-bugs.md shows its symptom with the release that has the bug.
+//! Each workload of reports/findings/service-bugs.md shows its symptom with the release that has
+//! the bug.
 
 #[path = "../reported/mod.rs"]
 mod reported;

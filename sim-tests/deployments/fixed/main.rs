@@ -1,4 +1,4 @@
-//! Each workload of reports/service-bugs.md holds with a fixed release.
+//! Each workload of reports/findings/service-bugs.md holds with a fixed release.
 
 #[path = "../ledger.rs"]
 mod ledger;

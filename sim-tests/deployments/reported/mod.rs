@@ -1,5 +1,5 @@
-//! The workloads of reports/service-bugs.md. Each checks the symptom of one public report, and
-//! leaves the faults to the seed.
+//! The workloads of reports/findings/service-bugs.md. Each checks the symptom of one public report,
+//! and leaves the faults to the seed.
 
 pub mod bb8_waiters;
 pub mod chitchat_dead_member;

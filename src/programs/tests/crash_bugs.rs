@@ -1,5 +1,6 @@
-//! The bugs of reports/crash-bugs.md, and the documented behaviour beside them. Each is found in
-//! the real program, and its control passes. The tests need Debian's packages, so they are ignored.
+//! The bugs of reports/findings/crash-bugs.md, and the documented behaviour beside them. Each is
+//! found in the real program, and its control passes. The tests need Debian's packages, so they are
+//! ignored.
 
 use std::process::Command;
 
@@ -8,7 +9,7 @@ use libtest_mimic::Trial;
 use crate::common::Folder;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples");
-const REPORT: &str = include_str!("../../../reports/crash-bugs.md");
+const REPORT: &str = include_str!("../../../reports/findings/crash-bugs.md");
 
 /// A bug that a file of `examples/servers` finds.
 struct ServerBug {
