@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 pub(crate) fn pages() -> Vec<PathBuf> {
     let folders = [
         "",
+        ".ci",
         "docs",
         "docs/catalogue",
         "examples/histories",
@@ -13,6 +14,7 @@ pub(crate) fn pages() -> Vec<PathBuf> {
         "reports",
         "reports/findings",
         "reports/regressions",
+        "sim-tests",
         "src",
     ];
     let folders = folders.map(|folder| crate::root().join(folder));

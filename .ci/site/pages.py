@@ -51,13 +51,18 @@ def relative(page: str, path: str) -> str:
 
 
 def place_of(path: str) -> str:
-    """Where a file or folder of the repository is in the book."""
+    """Where a file or folder of the repository is in the book.
+
+    >>> place_of(".ci/README.md"), place_of(".ci/run")
+    ('ci/index.md', 'source/ci/run.md')
+    """
+    # Some servers hide folders such as `.ci`.
+    path = path.removeprefix(".")
     if posixpath.basename(path) == "README.md":
         return resolve(path, "index.md")
     if path.endswith((".md", ".html", *PICTURES)):
         return path
-    # Some servers hide folders such as `.ci`.
-    return f"source/{path.removeprefix('.')}.md"
+    return f"source/{path}.md"
 
 
 def address(place: str) -> str:
