@@ -30,7 +30,8 @@ fn main() -> ExitCode {
     };
     extension.run = |matches| match matches.subcommand()? {
         ("stress", matches) => Some(cargo_seedbed::run_stress(matches)),
-        _ => (seedbed_programs::extension().run)(matches),
+        _ => seedbed_programs::open_trace::<cargo_seedbed::Test>(matches)
+            .or_else(|| (seedbed_programs::extension().run)(matches)),
     };
     extension.summary = models::overview::summary;
     extension.featured = models::overview::consistency_models;

@@ -1,9 +1,17 @@
-//! One test, and how its process is started.
+//! The tests that are to run, and how the process of each is started.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use seedbed_programs::harness::executable::refuse_foreign;
+use seedbed_programs::harness::text::quoted;
+use seedbed_support::corpus::default_corpus;
+use seedbed_support::output::FAILURES;
 use serde::{Deserialize, Serialize};
+
+/// The subfolder of the regression traces that has those of commands.
+const SUBFOLDER_OF_COMMANDS: &str = "commands";
 
 /// The name of a test, which outlasts a rebuild.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -12,6 +20,13 @@ pub struct Id {
     pub binary: String,
     /// The test within the binary; `None` if all of it is one test.
     pub name: Option<String>,
+}
+
+impl Id {
+    /// The name of the test's function, without its modules.
+    pub fn function(&self) -> Option<&str> {
+        self.name.as_ref()?.rsplit("::").next()
+    }
 }
 
 impl Display for Id {
@@ -95,6 +110,8 @@ fn counts_a_pass(output: &str) -> bool {
 #[derive(Clone)]
 pub struct Case {
     pub id: Id,
+    /// The command that has the test: that of `stress`, or `cargo test` with its arguments.
+    pub command: Vec<String>,
     pub invocation: Invocation,
     pub harness: Harness,
     /// The real paths of the user's folders in which a run's writes are private.
@@ -107,7 +124,59 @@ pub struct Case {
     pub failures: PathBuf,
 }
 
+/// The selected tests, and what was left out.
+#[derive(Default)]
+pub struct Suite {
+    pub cases: Vec<Case>,
+    /// The folders of the regression traces.
+    pub regressions: BTreeSet<PathBuf>,
+    /// Whether the user has chosen only some tests, so that other traces are to be expected.
+    pub is_filtered: bool,
+    /// The number of tests that are left out for their `#[ignore]`.
+    pub ignored: usize,
+    pub notes: Vec<String>,
+}
+
+impl Suite {
+    /// The index of the case that replays a trace of the test `id`: that test, or else the only one with
+    /// the name of its function. That may have moved into another module or test binary.
+    pub fn owner(&self, id: &Id) -> Option<usize> {
+        let cases = &self.cases;
+        if let Some(own) = cases.iter().position(|case| case.id == *id) {
+            return Some(own);
+        }
+        let function = id.function()?;
+        let mut namesakes =
+            (0..cases.len()).filter(|it| cases[*it].id.function() == Some(function));
+        match (namesakes.next(), namesakes.next()) {
+            (Some(only), None) => Some(only),
+            _ => None,
+        }
+    }
+}
+
 impl Case {
+    /// Any `command` as one test.
+    pub fn of_command(command: &[String]) -> Result<Case, String> {
+        let invocation = Invocation::of(command)?;
+        let name = quoted(&command[..1]);
+        let program = which::which(&invocation.program)
+            .map_err(|_| format!("{name} is not found, or is not executable"))?;
+        refuse_foreign(&name, &program)?;
+        let folder = invocation.folder.as_path();
+        let checkout = folder.ancestors().find(|it| it.join(".git").exists());
+        Ok(Case {
+            id: Id { binary: quoted(command), name: None },
+            command: command.to_vec(),
+            harness: Harness::Unknown,
+            private_folders: checkout.into_iter().chain([folder]).map(Path::to_owned).collect(),
+            build_folders: Vec::new(),
+            regressions: default_corpus().join(SUBFOLDER_OF_COMMANDS),
+            failures: FAILURES.into(),
+            invocation,
+        })
+    }
+
     pub fn with_arguments(&self, arguments: Vec<String>) -> Case {
         Case { invocation: Invocation { arguments, ..self.invocation.clone() }, ..self.clone() }
     }

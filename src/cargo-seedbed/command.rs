@@ -1,76 +1,84 @@
-//! `seedbed stress`: one command as one test.
+//! The two commands: `cargo seedbed test`, and `seedbed stress` for one command as one test.
 
-use std::path::Path;
-
-use seedbed_programs::harness::executable::refuse_foreign;
-use seedbed_programs::harness::text::quoted;
-use seedbed_support::corpus::default_corpus;
-use seedbed_support::output::FAILURES;
+use clap::{Arg, ArgMatches, Command};
+use seedbed_programs::harness::text::excerpt;
 use seedbed_support::parse::ENDLESS;
 use seedbed_support::shards::seeds_of;
 
-use crate::case::{Case, Harness, Id, Invocation};
-use crate::options::{CommandLine, Options, Shard};
-use crate::suite::{self, Suite};
-use crate::traces::Saved;
+use crate::cargo::{self, Found};
+use crate::case::{Case, Suite};
+use crate::options::{CommandLine, Options};
+use crate::{console, suite, traces};
 
-/// The subfolder of the regression traces that has those of commands.
-const SUBFOLDER: &str = "commands";
+/// The id of the argument of `stress` that has the test.
+const COMMAND: &str = "command";
 /// The number of seeds into which shards divide a range without an end.
 const SHARDED_SEEDS: u64 = 1_000_000_000;
 
-#[derive(clap::Args)]
-pub struct Stress {
-    /// The test and its arguments. It passes if it exits with 0
-    #[arg(last = true, required = true)]
-    command: Vec<String>,
-    #[command(flatten)]
-    options: Options,
+/// Adds its arguments to the command `stress`.
+pub fn augment_stress(command: Command) -> Command {
+    let help = "The test and its arguments. It passes if it exits with 0";
+    let test = Arg::new(COMMAND).value_name("COMMAND").help(help);
+    Options::augment(command.arg(test.num_args(1..).last(true).required(true)))
 }
 
-/// The `options` with the seeds of their shard.
-fn of_shard(options: &Options) -> Result<Options, String> {
-    let Some(Shard { index, count }) = options.shard else { return Ok(options.clone()) };
-    let mut all = options.seeds();
+/// Gives the `options` the seeds of their shard.
+fn take_shard(options: &mut Options) -> Result<(), String> {
+    let Some((index, count)) = options.shared.shard.take() else { return Ok(()) };
+    let mut all = options.shared.all_seeds();
     if all.end == ENDLESS {
         all.end = all.start.saturating_add(SHARDED_SEEDS);
     }
     if count as u64 > all.end - all.start {
         return Err(format!("{count} shards are too many for the seeds {all:?}"));
     }
-    let (seeds, budget) = (Some(seeds_of(index, count, &all)), options.budget());
-    Ok(Options { seeds, budget, shard: None, ..options.clone() })
+    options.shared.budget = options.budget();
+    options.shared.seeds = Some(seeds_of(index, count, &all));
+    Ok(())
 }
 
-/// Runs the command, and returns the exit status. `words` is the whole command line.
-pub fn run(Stress { command, options }: &Stress, words: &[String]) -> Result<u8, String> {
+/// Runs `stress`, and returns the exit status. `words` is the whole command line.
+pub fn stress(matches: &ArgMatches, words: &[String]) -> Result<u8, String> {
+    let mut options = Options::of(matches);
     options.clear_junit();
     options.check()?;
-    let invocation = Invocation::of(command)?;
-    let program = which::which(&invocation.program)
-        .map_err(|_| format!("{} is not found, or is not executable", quoted(&command[..1])))?;
-    refuse_foreign(&quoted(&command[..1]), &program)?;
-    let folder = invocation.folder.as_path();
-    let checkout = folder.ancestors().find(|it| it.join(".git").exists());
-    let case = Case {
-        id: Id { binary: quoted(command), name: None },
-        harness: Harness::Unknown,
-        private_folders: checkout.into_iter().chain([folder]).map(Path::to_owned).collect(),
-        build_folders: Vec::new(),
-        regressions: options.regressions.clone().unwrap_or(default_corpus().join(SUBFOLDER)),
-        failures: FAILURES.into(),
-        invocation,
-    };
-    // The user may have changed the command since.
-    let given = suite::given_trace(options)?.map(|saved| Saved { test: case.id.clone(), ..saved });
+    let command =
+        Vec::from_iter(matches.get_many::<String>(COMMAND).into_iter().flatten().cloned());
+    let mut case = Case::of_command(&command)?;
+    case.regressions = options.shared.regressions.clone().unwrap_or(case.regressions);
+    let given = options.replay.as_deref().map(traces::given).transpose()?;
+    take_shard(&mut options)?;
+    options.obey_test_threads(&case.invocation)?;
+    let regressions = [case.regressions.clone()].into();
+    let suite = Suite { regressions, cases: vec![case], ..Suite::default() };
     let first = words.iter().skip(1).take_while(|word| *word != "stress").count() + 2;
-    let suite = Suite {
-        regressions: [case.regressions.clone()].into(),
-        cases: vec![case],
-        ..Suite::default()
-    };
-    let mut options = of_shard(options)?;
-    options.obey_test_threads(&suite.cases[0].invocation)?;
     suite::watch_signals();
-    suite.run(given, &options, &CommandLine::split(words, first))
+    suite.run(given, &options, &CommandLine::split(words, first, Options::augment))
+}
+
+/// Builds and runs the tests of a workspace, and returns the exit status.
+pub fn test(mut options: Options, line: &CommandLine) -> Result<u8, String> {
+    let has = |option: &str| line.of_cargo.iter().any(|word| word == option);
+    if has("--doc") {
+        return Err("documentation tests are not simulated: run `cargo test --doc`".to_owned());
+    }
+    if !has("--no-run") && !line.rest.iter().any(|word| word == "--list") {
+        options.clear_junit();
+    }
+    options.check()?;
+    let given = options.replay.as_deref().map(traces::given).transpose()?;
+    let artifacts = cargo::build(line)?;
+    if has("--no-run") {
+        return Ok(0);
+    }
+    suite::watch_signals();
+    let Found { suite, selection, first } = cargo::find(&artifacts, line, &options)?;
+    options.shared.jobs.jobs = options.shared.jobs.jobs.or(selection.test_threads);
+    first.iter().try_for_each(|invocation| options.obey_test_threads(invocation))?;
+    if selection.list {
+        let names = suite.cases.iter().map(|case| excerpt(&case.id.to_string(), usize::MAX));
+        console::print(&Vec::from_iter(names));
+        return Ok(0);
+    }
+    suite.run(given, &options, line)
 }

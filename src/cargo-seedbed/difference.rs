@@ -8,8 +8,9 @@ use std::time::{Duration, SystemTime};
 use seedbed_supervisor::local::Denied;
 use serde::Serialize;
 
+use crate::kind::Trace;
+use crate::simulation::Simulation;
 use crate::simulation::machine::Machine;
-use crate::simulation::{Simulation, Trace};
 
 /// What the wall clock of a simulation shows at its start, since 1970.
 const EPOCH: Duration = Duration::from_secs(1_700_000_000);

@@ -7,13 +7,15 @@
 //! | module | contents |
 //! |---|---|
 //! | `console` | standard output and standard error |
-//! | `options`, `case` | the command line, and one test with the way to start it |
+//! | `case`, `options` | the tests with the way to start each, and the command line |
 //! | `host_files` | the lock between runs that read the user's files and those that write them |
 //! | `native`, `simulation` | a test's runs, without and with the supervisor |
-//! | `traces`, `seeds`, `difference` | files, a range of seeds, and why all of them fail |
-//! | `outcome`, `examination` | the verdict on a test, and how it is reached |
-//! | `junit`, `report`, `suite` | the reports, and all tests on all cores |
-//! | `cargo`, `command` | the tests of a workspace, and that of `stress` |
+//! | `cargo` | the tests of a workspace |
+//! | `kind` | an existing test, as the driver of `seedbed-programs` knows it |
+//! | `traces`, `difference` | the folders of traces, and why all seeds fail |
+//! | `outcome`, `examination` | the verdict on a test, from the driver and from native runs |
+//! | `report`, `suite` | the reports, and all tests on all cores |
+//! | `command` | the two commands |
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 
@@ -24,12 +26,11 @@ mod console;
 mod difference;
 mod examination;
 mod host_files;
-mod junit;
+mod kind;
 mod native;
 mod options;
 mod outcome;
 mod report;
-mod seeds;
 mod simulation;
 mod suite;
 mod traces;
@@ -37,8 +38,10 @@ mod traces;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{ArgMatches, Args, Command, FromArgMatches};
+use clap::{ArgMatches, Command};
 
+#[doc(hidden)]
+pub use kind::Test;
 use options::{CommandLine, Options};
 
 /// The exit status for bad usage or input.
@@ -47,26 +50,25 @@ const BAD_INPUT: u8 = 2;
 /// The subcommand `stress`.
 #[doc(hidden)]
 pub fn stress_command() -> Command {
-    command::Stress::augment_args(Command::new("stress"))
+    command::augment_stress(Command::new("stress"))
         .about("Runs any one command under seeds, to find and repeat a flaky test")
         .display_order(2)
 }
 
-/// Does the work of a process that `stress` has started as its helper, if this is one. A program
-/// with that subcommand must call this first.
+/// Does the work of a process that this package has started as its helper, if this is one. A program
+/// with the subcommand `stress` must call this first.
 #[doc(hidden)]
 pub fn run_helper() -> Option<ExitCode> {
+    if std::env::args_os().nth(1).is_some_and(|word| word == cargo::RUNNER) {
+        return Some(exit_code(words().and_then(|words| cargo::print_invocation(&words[2..]))));
+    }
     native::watchdog::main()
 }
 
 /// Runs the subcommand `stress`, and returns its exit status.
 #[doc(hidden)]
 pub fn run_stress(matches: &ArgMatches) -> Result<u8, String> {
-    command::run(&parsed(matches), &words()?).and_then(console::unless_lost)
-}
-
-fn parsed<O: FromArgMatches>(matches: &ArgMatches) -> O {
-    O::from_arg_matches(matches).expect("clap has checked the arguments")
+    command::stress(matches, &words()?).and_then(console::unless_lost)
 }
 
 /// The words of the command line, as the user has typed them.
@@ -91,7 +93,7 @@ fn with_examples(examples: &[&str]) -> String {
 }
 
 fn definition() -> Command {
-    let test = Options::augment_args(Command::new("test"))
+    let test = Options::augment_for_cargo(Command::new("test"))
         .about("Builds your tests as `cargo test` does, and runs each under seeds")
         .override_usage("cargo seedbed test [OPTIONS] [FILTER] [-- LIBTEST'S OPTIONS]")
         .help_template(with_examples(&[
@@ -139,12 +141,11 @@ fn run() -> Result<u8, String> {
     let words = words()?;
     let first = if words.get(1).is_some_and(|word| word == "seedbed") { 2 } else { 1 };
     match words.get(first).map(String::as_str) {
-        Some(cargo::RUNNER) => cargo::print_invocation(&words[first + 1..]),
         Some("test") => {
-            let line = CommandLine::split(&words, first + 1);
+            let line = CommandLine::split(&words, first + 1, Options::augment_for_cargo);
             let matches =
                 definition().get_matches_from([&words[first..=first], &line.own].concat());
-            cargo::run(parsed(matches.subcommand().expect("it is required").1), &line)
+            command::test(Options::of(matches.subcommand().expect("it is required").1), &line)
         }
         _ => {
             let matches = definition().get_matches_from(&words[first..]);
@@ -156,10 +157,11 @@ fn run() -> Result<u8, String> {
 /// Runs `cargo seedbed`.
 #[doc(hidden)]
 pub fn main() -> ExitCode {
-    if let Some(status) = run_helper() {
-        return status;
-    }
-    ExitCode::from(run().and_then(console::unless_lost).unwrap_or_else(|error| {
+    run_helper().unwrap_or_else(|| exit_code(run()))
+}
+
+fn exit_code(result: Result<u8, String>) -> ExitCode {
+    ExitCode::from(result.and_then(console::unless_lost).unwrap_or_else(|error| {
         console::warn(&format!("error: {error}"));
         BAD_INPUT
     }))

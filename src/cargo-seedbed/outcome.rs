@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use seedbed_programs::harness::regressions::Kept;
 use seedbed_programs::harness::stacks::Stacks;
-use seedbed_programs::harness::verdict::NO_VERDICT;
+use seedbed_programs::harness::verdict::{NO_VERDICT, Verdict};
 use seedbed_supervisor::local::CoreFile;
 use serde::Serialize;
 
 use crate::case::Id;
 use crate::difference::Cause;
+use crate::kind::{Tally, Trace};
 use crate::native::Native;
-use crate::seeds::Tally;
-use crate::simulation::Trace;
 
 /// The verdict on a test. Of several, the greatest decides the exit status.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -21,7 +20,8 @@ use crate::simulation::Trace;
 pub enum Status {
     Passed,
     Interrupted,
-    /// A run has not got to the end of the test, or none has preempted one of its threads.
+    /// A run has not got to the end of the test, or its threads are not preempted as a seed or a
+    /// kept trace needs.
     Vacuous,
     /// The test is too long, or meets a limit of the supervisor.
     NotSimulated,
@@ -39,6 +39,16 @@ pub enum Status {
 }
 
 impl Status {
+    /// The status of a test whose simulation has this `verdict`, and whose native runs pass.
+    pub fn of_simulation(verdict: &Verdict) -> Status {
+        match verdict {
+            Verdict::Holds => Status::Passed,
+            Verdict::Violated(_) => Status::Flaky,
+            Verdict::Vacuous { .. } => Status::Vacuous,
+            Verdict::Incomplete { .. } => Status::NotSimulated,
+        }
+    }
+
     pub fn exit_status(self) -> u8 {
         match self {
             Status::Passed => 0,
@@ -98,18 +108,14 @@ impl Status {
 /// A simulated run that has failed, and its files.
 pub struct Failure {
     pub trace: Trace,
+    /// The output, the preemptions and the stacks of the run.
+    pub listing: Vec<String>,
     /// The file of the trace, if the run repeats.
     pub path: Option<PathBuf>,
     /// Whether that file is a regression trace.
     pub is_regression: bool,
     pub kept: Option<Kept>,
     pub core_files: Vec<CoreFile>,
-}
-
-impl Failure {
-    pub fn new(trace: Trace) -> Failure {
-        Failure { trace, path: None, is_regression: false, kept: None, core_files: Vec::new() }
-    }
 }
 
 /// All that is reported of one test.
@@ -134,18 +140,17 @@ pub struct Outcome {
 impl Outcome {
     /// The outcome of a test that has not run.
     pub fn new(id: Id) -> Outcome {
-        let (tally, native, replays, failure, cause, notes, time) = Default::default();
         Outcome {
             id,
             status: Status::Interrupted,
-            tally,
-            native,
-            replays,
-            failure,
-            cause,
+            tally: Tally::default(),
+            native: Native::default(),
+            replays: 0,
+            failure: None,
+            cause: None,
             waiting: Stacks::default(),
-            notes,
-            time,
+            notes: Vec::new(),
+            time: Duration::ZERO,
             time_to_failure: None,
         }
     }

@@ -5,23 +5,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::builder::styling::AnsiColor;
-use seedbed_programs::harness::colours::without_colours;
-use seedbed_programs::harness::switches;
+use seedbed_programs::harness::junit::{self, Problem, TestCase};
 use seedbed_programs::harness::text::{excerpt, shell_line};
 use seedbed_supervisor::local::{CoreFile, Moment};
 use seedbed_support::label::Label;
 use seedbed_support::plural::counted;
 use serde_json::{Value, json};
 
-use crate::case::Id;
-use crate::junit;
+use crate::kind::{self, COLUMNS_MAX};
 use crate::options::{CommandLine, Options};
 use crate::outcome::{Failure, Outcome, Status};
-use crate::simulation::Trace;
-
-/// The most lines of each stream that a report has, unless it is that of a replay.
-const LINES_MAX: usize = 60;
-const COLUMNS_MAX: usize = 1_000;
 
 /// A line in the style of cargo's, whose `label` has the colour of `status`.
 pub fn heading(label: &str, status: Status, text: &str) -> String {
@@ -41,9 +34,9 @@ fn quoted_path(path: &Path) -> String {
 /// The evidence for a verdict in a few words.
 fn extent(Outcome { tally, replays, .. }: &Outcome) -> String {
     let seeds = counted(tally.seeds(), "seed");
-    match (tally.failures(), replays) {
+    match (tally.failures, replays) {
         (1, _) => format!("1 of {seeds} fails"),
-        (2.., _) => format!("{} of {seeds} fail", tally.failures()),
+        (2.., _) => format!("{} of {seeds} fail", tally.failures),
         (0, 0) => seeds,
         (0, _) if tally.seeds() == 0 => counted(replays, "trace"),
         (0, _) => format!("{}, {seeds}", counted(replays, "trace")),
@@ -80,14 +73,6 @@ pub fn summary(outcomes: &[Outcome], time: Duration) -> Vec<String> {
     [heading("Summary", overall(outcomes), &text)].into_iter().chain(failed.map(headline)).collect()
 }
 
-/// The standard output of the test `name`, without the lines that libtest prints around it.
-fn own_output<'a>(stdout: &'a str, name: &str) -> &'a str {
-    let Some(text) = stdout.strip_prefix("\nrunning 1 test\n") else { return stdout };
-    let text = text.strip_prefix(&format!("test {name} ... ")).unwrap_or(text);
-    let end = format!("FAILED\n\nfailures:\n\nfailures:\n    {name}\n\ntest result: ");
-    text.rsplit_once(&end).map_or(text, |(own, _)| own)
-}
-
 fn core_line(index: usize, CoreFile { moment, path, executable }: &CoreFile) -> String {
     let moment = match moment {
         Moment::Exit => "exit with a failure",
@@ -115,38 +100,6 @@ impl Report<'_> {
         self.options.replay.is_some()
     }
 
-    /// The `text` of a stream below its `title`, without empty lines, and perhaps without its
-    /// middle.
-    fn output(&self, title: &str, text: &str) -> Vec<String> {
-        let lines = text.lines().filter(|line| !line.trim().is_empty());
-        let mut lines = Vec::from_iter(lines.map(|line| format!("  {}", without_colours(line))));
-        if !self.is_full() && lines.len() > LINES_MAX + 1 {
-            let (first, omitted) = (LINES_MAX / 3, lines.len() - LINES_MAX);
-            lines.splice(first..first + omitted, [format!("  … {omitted} lines")]);
-        }
-        lines.splice(..0, (!text.trim().is_empty()).then(|| format!("{title}:")));
-        lines
-    }
-
-    fn listing(&self, test: &Id, Trace { from, verdict, plan, run, .. }: &Trace) -> Vec<String> {
-        let reasons = verdict.violation().into_iter().flat_map(|it| &it.reasons);
-        let mut lines = Vec::from_iter(reasons.map(|reason| format!("{from}: {reason}")));
-        for (name, stream) in [("stdout", &run.stdout), ("stderr", &run.stderr)] {
-            let title = if stream.is_cut { &format!("the end of {name}") } else { name };
-            let text = own_output(&stream.text, test.name.as_deref().unwrap_or_default());
-            lines.extend(self.output(title, text));
-        }
-        let stacks = run.stacks.of_preemptions(run.preemptions.len());
-        for (switch, stack) in run.preemptions.iter().zip(stacks) {
-            lines.push(switches::line(switch, stack));
-            lines.extend(stack.into_iter().flat_map(|stack| stack.lines(self.is_full())));
-        }
-        lines.extend(run.stacks.threads_of(0, self.is_full()));
-        lines.extend(plan.busy_loops.iter().map(switches::busy_loop));
-        lines.extend(run.stacks.advice().map(str::to_owned));
-        lines
-    }
-
     /// The command that replays `failure` with these further `options`.
     fn replay(&self, failure: &Failure, options: &[&str]) -> Option<String> {
         let path = failure.path.as_ref()?.to_string_lossy();
@@ -157,7 +110,9 @@ impl Report<'_> {
         let line =
             |label: Label, options: &[&str]| Some(label.line(&self.replay(failure, options)?));
         let mut lines = Vec::from_iter(line(Label::Replay, &[]));
-        lines.extend(line(Label::Debug, &["--debug"]).filter(|_| !self.options.debug));
+        if !self.options.debug {
+            lines.extend(line(Label::Debug, &["--debug"]));
+        }
         lines.extend(failure.core_files.iter().enumerate().map(|(index, it)| core_line(index, it)));
         if let Some(kept) = &failure.kept {
             lines.extend(kept.lines(quoted_path));
@@ -184,10 +139,13 @@ impl Report<'_> {
                          clock, or random bytes such as those that order a `HashMap`";
             lines.push(cause.to_owned());
         }
-        lines.extend(match failure {
-            Some(failure) => self.listing(&outcome.id, &failure.trace),
-            None => self.output("native output", &native.output.join("\n")),
-        });
+        if let Some(Failure { trace, listing, .. }) = failure {
+            let reasons = trace.verdict.violation().into_iter().flat_map(|it| &it.reasons);
+            lines.extend(reasons.map(|reason| format!("{}: {reason}", trace.from)));
+            lines.extend_from_slice(listing);
+        } else {
+            lines.extend(kind::output("native output", &native.output.join("\n"), self.is_full()));
+        }
         lines.extend(outcome.waiting.threads_of(0, self.is_full()));
         let commands = failure.iter().flat_map(|failure| self.commands(failure, *status));
         lines.iter().map(|line| excerpt(line, COLUMNS_MAX)).chain(commands).collect()
@@ -214,7 +172,7 @@ impl Report<'_> {
         let written = Vec::from_iter(tally.outside_writes.iter().map(|it| it.to_string_lossy()));
         json!({
             "binary": id.binary, "name": id.name, "verdict": status,
-            "seeds": tally.seeds(), "failed_seeds": tally.failures(), "replayed_traces": replays,
+            "seeds": tally.seeds(), "failed_seeds": tally.failures, "replayed_traces": replays,
             "preemptions": tally.preemptions, "native": native, "failure": failure,
             "cause": cause, "outside_writes": written, "notes": notes,
             "seconds": outcome.time.as_secs_f64(), "report": self.details(outcome),
@@ -231,9 +189,18 @@ impl Report<'_> {
     }
 
     pub fn junit(&self, outcomes: &[Outcome]) -> String {
-        junit::document(outcomes, &|outcome| {
-            let details = self.details(outcome).join("\n");
-            format!("{} ({})\n{details}", outcome.status.label(), extent(outcome))
-        })
+        let case = |outcome: &Outcome| {
+            let Outcome { id, status, time, .. } = outcome;
+            let mut problem = None;
+            if *status != Status::Passed {
+                let kind = status.label();
+                let text =
+                    format!("{kind} ({})\n{}", extent(outcome), self.details(outcome).join("\n"));
+                problem = Some(Problem { is_failure: status.is_failure(), kind, text });
+            }
+            let name = id.name.clone().unwrap_or(id.binary.clone());
+            TestCase { suite: id.binary.clone(), name, time: *time, problem }
+        };
+        junit::document(&Vec::from_iter(outcomes.iter().map(case)))
     }
 }

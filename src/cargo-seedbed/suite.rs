@@ -1,13 +1,14 @@
 //! Runs all selected tests on all cores, and reports each as it ends.
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::ops::Range;
 use std::process::Command;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::thread;
 use std::time::Instant;
 
+use seedbed_programs::harness::driver::Owner;
+use seedbed_programs::harness::observer::Observer;
 use seedbed_programs::harness::store::write;
 use seedbed_supervisor::local::{CoreFile, cancel_steps_if};
 use seedbed_support::interrupt::{self, interrupted};
@@ -15,26 +16,39 @@ use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-use crate::case::Case;
+use crate::case::{Harness, Id, Suite};
 use crate::console;
 use crate::examination::examine;
-use crate::options::{CommandLine, Options, Shard};
+use crate::options::{CommandLine, Options};
 use crate::outcome::{Outcome, Status};
 use crate::report::{self, Report};
-use crate::seeds::Pace;
-use crate::traces::{self, Saved};
+use crate::traces::{self, Kept};
 
-/// The selected tests, and what was left out.
-#[derive(Default)]
-pub struct Suite {
-    pub cases: Vec<Case>,
-    /// The folders of the regression traces.
-    pub regressions: BTreeSet<PathBuf>,
-    /// Whether the user has chosen only some tests, so that other traces are to be expected.
-    pub is_filtered: bool,
-    /// The number of tests that are left out for their `#[ignore]`.
-    pub ignored: usize,
-    pub notes: Vec<String>,
+/// How the tests that run at a time share the cores and the progress line.
+struct Pace {
+    jobs: usize,
+    tests: usize,
+    finished_tests: AtomicUsize,
+    finished_seeds: AtomicUsize,
+    /// Whether the progress line counts seeds, and not tests.
+    counts_seeds: bool,
+    progress: Progress,
+}
+
+impl Observer for Pace {
+    /// The last tests get the cores of those that have ended.
+    fn jobs(&self) -> usize {
+        let unfinished = self.tests - self.finished_tests.load(Relaxed);
+        self.jobs.div_ceil(unfinished.max(1))
+    }
+
+    fn seed_has_run(&self) {
+        self.finished_seeds.fetch_add(1, Relaxed);
+        let shown = if self.counts_seeds { &self.finished_seeds } else { &self.finished_tests };
+        if let count @ 1.. = shown.load(Relaxed) {
+            self.progress.at(count as u64);
+        }
+    }
 }
 
 /// Lets Ctrl-C, SIGTERM and SIGHUP end all runs, after which the results so far are reported.
@@ -47,12 +61,6 @@ pub fn watch_signals() {
         watch(signal_hook::consts::SIGHUP);
     }
     cancel_steps_if(interrupted);
-}
-
-/// The trace that `--replay` names.
-pub fn given_trace(options: &Options) -> Result<Option<Saved>, String> {
-    let read = |path| Saved::read(path).map_err(|wrong| format!("{} {wrong}", path.display()));
-    options.replay.as_deref().map(read).transpose()
 }
 
 fn open_debugger(CoreFile { path, executable, .. }: &CoreFile) {
@@ -68,78 +76,111 @@ fn open_debugger(CoreFile { path, executable, .. }: &CoreFile) {
 }
 
 impl Suite {
-    /// The regression traces. Those that no selected test replays get a note.
-    fn kept_traces(&mut self) -> Result<Vec<Saved>, String> {
-        let is_selected = |saved: &Saved| self.cases.iter().any(|case| case.id == saved.test);
-        let (own, others): (_, Vec<_>) =
-            traces::regressions(&self.regressions)?.into_iter().partition(is_selected);
+    /// Gives each regression trace to its test. Those that name no selected test get a note.
+    fn kept_traces(&mut self, line: &CommandLine) -> Result<Vec<Vec<Kept>>, String> {
+        let mut by_case = Vec::from_iter(self.cases.iter().map(|_| Vec::new()));
+        let mut others = Vec::new();
+        for mut kept in traces::regressions(&self.regressions)? {
+            let id = &kept.saved.test.id;
+            let owner = self.owner(id);
+            let owner_id = owner.map(|index| &self.cases[index].id);
+            if owner_id != Some(id) {
+                others.push(self.note_on_other_test(&kept, owner_id, line));
+                kept.owner = Owner::Related;
+            }
+            if let Some(index) = owner {
+                by_case[index].push(kept);
+            }
+        }
         if !self.is_filtered {
-            self.notes.extend(others.iter().map(|Saved { path, test, .. }| {
-                format!(
-                    "{} is not replayed: it is of `{test}`, which does not run. After a rename, \
-                     change the name under `test` in that file",
-                    path.display()
-                )
-            }));
+            self.notes.extend(others);
         } else if !others.is_empty() {
             self.notes
                 .push(format!("left out: {} of other tests", counted(others.len(), "kept trace")));
         }
-        Ok(own)
+        Ok(by_case)
     }
 
-    /// Keeps only the tests of the `given` trace or of the `shard`, and returns their traces.
-    fn select(&mut self, given: Option<Saved>, shard: Option<Shard>) -> Result<Vec<Saved>, String> {
-        if let Some(saved) = given {
-            self.cases.retain(|case| case.id == saved.test);
-            (self.ignored, self.notes) = Default::default();
-            if self.cases.is_empty() {
-                let Saved { path, test, .. } = saved;
-                return Err(format!(
-                    "{} is of `{test}`, which is not among the selected tests",
-                    path.display()
-                ));
-            }
-            return Ok(vec![saved]);
+    /// The note on a trace whose test does not run, and which a `namesake` may replay.
+    fn note_on_other_test(&self, kept: &Kept, namesake: Option<&Id>, line: &CommandLine) -> String {
+        let path = kept.path.to_string_lossy();
+        let mut options = vec!["--replay", &path, "--keep"];
+        if self.cases.iter().any(|case| case.harness != Harness::Unknown) {
+            options.push(namesake.and_then(|id| id.name.as_deref()).unwrap_or("TEST"));
         }
-        let traces = self.kept_traces()?;
-        if let Some(Shard { index, count }) = shard {
-            if count > self.cases.len() {
-                return Err(format!(
-                    "{count} shards are too many for {}",
-                    counted(self.cases.len(), "test")
-                ));
-            }
-            self.cases = self.cases.drain(..).skip(index).step_by(count).collect();
-        }
-        Ok(traces)
+        let fate =
+            namesake.map_or("is not replayed".to_owned(), |id| format!("is replayed by `{id}`"));
+        format!(
+            "{path} {fate}: it is of `{}`, which does not run. After a rename, assign it with: {}",
+            kept.saved.test.id,
+            line.with(&options)
+        )
     }
 
-    fn examine_all(&self, traces: &[Saved], report: &Report<'_>) -> Vec<Outcome> {
+    /// Keeps only the test of the `given` trace, or those of the shard, and returns the traces of each.
+    fn select(
+        &mut self,
+        given: Option<Kept>,
+        options: &Options,
+        line: &CommandLine,
+    ) -> Result<Vec<Vec<Kept>>, String> {
+        if let Some(given) = given {
+            let id = &given.saved.test.id;
+            // The user may have changed the command since, or may assign the trace to another test.
+            let may_be_other = options.shared.keep || self.cases[0].harness == Harness::Unknown;
+            let index = match self.owner(id) {
+                Some(index) => index,
+                None if may_be_other && self.cases.len() == 1 => 0,
+                None => {
+                    let path = given.path.display();
+                    return Err(format!(
+                        "{path} is of `{id}`, which is not among the selected tests"
+                    ));
+                }
+            };
+            *self = Suite { cases: vec![self.cases.remove(index)], ..Suite::default() };
+            return Ok(vec![vec![given]]);
+        }
+        let traces = self.kept_traces(line)?;
+        let Some((index, count)) = options.shared.shard else { return Ok(traces) };
+        if count > self.cases.len() {
+            return Err(format!(
+                "{count} shards are too many for {}",
+                counted(self.cases.len(), "test")
+            ));
+        }
+        self.cases = self.cases.drain(..).skip(index).step_by(count).collect();
+        Ok(traces.into_iter().skip(index).step_by(count).collect())
+    }
+
+    fn examine_all(&self, traces: &[Vec<Kept>], report: &Report<'_>) -> Vec<Outcome> {
         let options = report.options;
         let mut outcomes = Vec::from_iter(self.cases.iter().map(|it| Outcome::new(it.id.clone())));
-        let workers = options.jobs().min(self.cases.len());
-        let (seeds, tests) = (AtomicU64::new(0), AtomicU64::new(0));
-        let (progress, shown) = match self.cases.len() {
-            count if count == workers => (Progress::start("seeds", None, !options.json), &seeds),
-            count => (Progress::start("tests", Some(count as u64), !options.json), &tests),
+        let workers = options.shared.jobs.count().min(self.cases.len());
+        let counts_seeds = self.cases.len() == workers;
+        let progress = if counts_seeds {
+            Progress::start("seeds", None, !options.shared.json)
+        } else {
+            Progress::start("tests", Some(self.cases.len() as u64), !options.shared.json)
         };
-        let count_seed = || {
-            seeds.fetch_add(1, Relaxed);
-            Some(shown.load(Relaxed)).filter(|count| *count > 0).inspect(|it| progress.at(*it));
+        let pace = Pace {
+            jobs: options.shared.jobs.count(),
+            tests: self.cases.len(),
+            finished_tests: AtomicUsize::new(0),
+            finished_seeds: AtomicUsize::new(0),
+            counts_seeds,
+            progress,
         };
-        let unfinished = || self.cases.len() - tests.load(Relaxed) as usize;
-        let jobs = || options.jobs().div_ceil(unfinished().max(1));
-        let pace = Pace { jobs: &jobs, deadline: None, count_seed: &count_seed };
-        let queue = Mutex::new(self.cases.iter().zip(&mut outcomes));
+        let queue = Mutex::new(self.cases.iter().zip(traces).zip(&mut outcomes));
         let next = || queue.lock().expect("no thread panics with it").next();
         let work = || {
-            while let Some((case, outcome)) = next().filter(|_| !interrupted()) {
-                let own = Vec::from_iter(traces.iter().filter(|saved| saved.test == case.id));
-                *outcome = examine(case, &own, options, pace);
-                tests.fetch_add(1, Relaxed);
-                if !options.json {
-                    progress.clear();
+            while !interrupted()
+                && let Some(((case, traces), outcome)) = next()
+            {
+                *outcome = examine(case, traces, options, &pace);
+                pace.finished_tests.fetch_add(1, Relaxed);
+                if !options.shared.json {
+                    pace.progress.clear();
                     console::print(&report.lines(outcome));
                 }
             }
@@ -151,29 +192,34 @@ impl Suite {
     /// Runs the tests, or only the `given` trace, and returns the exit status.
     pub fn run(
         mut self,
-        given: Option<Saved>,
+        given: Option<Kept>,
         options: &Options,
         line: &CommandLine,
     ) -> Result<u8, String> {
-        let traces = self.select(given, options.shard)?;
-        let (report, begin) = (Report { options, line }, Instant::now());
-        if !options.json {
-            let ignored = (self.ignored > 0).then(|| format!(" ({} ignored)", self.ignored));
-            let tests = counted(self.cases.len(), "test") + &ignored.unwrap_or_default();
+        let traces = self.select(given, options, line)?;
+        let report = Report { options, line };
+        let begin = Instant::now();
+        if !options.shared.json {
+            let mut tests = counted(self.cases.len(), "test");
+            if self.ignored > 0 {
+                tests += &format!(" ({} ignored)", self.ignored);
+            }
             console::print(&[report::heading("Starting", Status::Passed, &tests)]);
         }
         let outcomes = self.examine_all(&traces, &report);
         let is_omitted = |it: &&Outcome| it.native.omission.is_some() && !it.status.is_failure();
         let omitted = outcomes.iter().filter(is_omitted).count();
-        self.notes.extend((omitted > 0).then(|| {
-            format!("only simulated: {}, which may still fail natively", counted(omitted, "test"))
-        }));
-        let seeds = options.seeds();
-        self.notes.extend((seeds.start > 1 && seeds.end - seeds.start == 1).then(|| {
-            let seed = seeds.start;
-            format!("`--seeds {seed}` is one seed: for {seed} seeds, write `--seeds 0..{seed}`")
-        }));
-        if options.json {
+        if omitted > 0 {
+            let tests = counted(omitted, "test");
+            self.notes.push(format!("only simulated: {tests}, which may still fail natively"));
+        }
+        let Range { start: seed, end } = options.shared.all_seeds();
+        if seed > 1 && end - seed == 1 {
+            self.notes.push(format!(
+                "`--seeds {seed}` is one seed: for {seed} seeds, write `--seeds 0..{seed}`"
+            ));
+        }
+        if options.shared.json {
             console::print_json(&report.json(&outcomes, self.ignored, &self.notes));
         } else {
             let notes =
@@ -184,7 +230,7 @@ impl Suite {
             let failures = outcomes.iter().filter_map(|outcome| outcome.failure.as_ref());
             failures.filter_map(|failure| failure.core_files.first()).for_each(open_debugger);
         }
-        options.junit.iter().try_for_each(|path| write(path, &report.junit(&outcomes)))?;
+        options.shared.junit.iter().try_for_each(|path| write(path, &report.junit(&outcomes)))?;
         Ok(report::overall(&outcomes).exit_status())
     }
 }

@@ -9,9 +9,10 @@ use seedbed_programs::clusters::file::{BEFORE_LOAD, Command, File, FileSystem, O
 use seedbed_programs::clusters::invariant::Invariant;
 use seedbed_programs::clusters::template::literal;
 use seedbed_programs::clusters::{Origin, Test, Trace, options};
-use seedbed_programs::harness::front_end::{FrontEnd, Setting};
+use seedbed_programs::harness::front_end::Setting;
 use seedbed_programs::harness::limits::Limits;
-use seedbed_programs::harness::settings::{Distribution, Nemesis, Settings};
+use seedbed_programs::harness::options::table::Values;
+use seedbed_programs::harness::settings::{Nemesis, Settings};
 use seedbed_programs::harness::verdict::WITHIN_LIMITS;
 
 use crate::groups::Group;
@@ -67,20 +68,14 @@ fn commands_of(file: &mut File) -> Vec<(Stage, &mut Command)> {
 impl Definition {
     /// A definition with the defaults of the builder, which differ from those of a cluster file.
     pub fn new() -> Definition {
-        let settings = Settings {
-            time_limit: 5.0,
-            rate: 10.0,
-            latency_dist: Distribution::Exponential,
-            front_end: FrontEnd::Builder,
-            ..Settings::default()
-        };
+        let Values { settings, limits } = Values::of_builder();
         let file = File {
             file_system: FileSystem::Journaled,
             latencies: LATENCIES.into(),
             preemptions: true,
             ..File::default()
         };
-        Definition { file, settings, ..Definition::default() }
+        Definition { file, settings, limits, ..Definition::default() }
     }
 
     /// The settings, with the defaults that depend on others.
@@ -90,7 +85,9 @@ impl Definition {
             && self.clients.iter().all(|it| it.table.own_history != Some(true));
         let long_by_default = has_default_times && self.settings.can_have_long_faults();
         Settings {
-            nemesis_interval: self.fault_interval.map_or(1.0, |it| it.as_secs_f64()),
+            nemesis_interval: self
+                .fault_interval
+                .map_or(self.settings.nemesis_interval, |it| it.as_secs_f64()),
             long_faults: self.long_faults.unwrap_or(long_by_default),
             ..self.settings.clone()
         }
@@ -141,7 +138,10 @@ impl Definition {
         let mut file = File {
             server: tables(&self.servers),
             client: tables(&self.clients),
-            options: options::table(&self.whole_settings(), self.limits),
+            options: options::table_of(&Values {
+                settings: self.whole_settings(),
+                limits: self.limits,
+            }),
             ..self.file.clone()
         };
         file.server.iter_mut().for_each(|it| it.on_exit = it.on_exit.or(self.on_exit));

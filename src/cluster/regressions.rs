@@ -7,11 +7,10 @@ use seedbed_libtest::commands::quoted_path;
 use seedbed_libtest::ownership::TestName;
 use seedbed_libtest::package::{Package, default_corpus};
 use seedbed_libtest::warning::warn;
-use seedbed_programs::clusters::{Origin, Test};
+use seedbed_programs::clusters::{Origin, SUBFOLDER, Test};
 use seedbed_programs::harness::failure_rate::FailureRate;
-use seedbed_programs::harness::front_end::FrontEnd;
-use seedbed_programs::harness::regressions::{self, Incompatibility, Keep, damaged};
-use seedbed_programs::harness::store::{Saved, Store};
+use seedbed_programs::harness::regressions::{self, damaged};
+use seedbed_programs::harness::store::Store;
 use serde::Deserialize;
 
 /// The traces of the running test that are for a later cluster than any so far.
@@ -69,7 +68,7 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Files, String>
     for path in folders.iter().flat_map(|folder| regressions::files(folder)) {
         let Some(text) = Test::FORMAT.read(&path) else {
             let is_json = path.extension().is_some_and(|ending| ending == "json");
-            if is_json && path.parent().is_some_and(|folder| folder.ends_with(Test::SUBFOLDER)) {
+            if is_json && path.parent().is_some_and(|folder| folder.ends_with(SUBFOLDER)) {
                 return Err(damaged(&path, "is no trace of a cluster"));
             }
             continue;
@@ -111,25 +110,9 @@ pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Files, String>
     Ok(files)
 }
 
-/// Refuses the trace `saved`, from the file `path`, if `test` can't execute its plan.
-pub(crate) fn check_fit(test: &Test, saved: &Saved<Test>, path: &Path) -> Result<(), String> {
-    test.incompatibility(saved)
-        .map_or(Ok(()), |incompatibility| Err(refusal(path, &incompatibility)))
-}
-
-/// The error for the trace at `path`, which does not fit its cluster.
-pub(crate) fn refusal(path: &Path, incompatibility: &Incompatibility) -> String {
-    format!(
-        "{} does not fit the cluster: {}. If its cluster has moved within the test, change \
-         `position` in the file. Otherwise find its failure again, or delete it",
-        path.display(),
-        incompatibility.clause(FrontEnd::Builder)
-    )
-}
-
 /// The folder in which the clusters of `package` keep new traces.
 pub(crate) fn folder(package: &Package) -> PathBuf {
-    package.corpus(&default_corpus()).join(Test::SUBFOLDER)
+    package.corpus(&default_corpus()).join(SUBFOLDER)
 }
 
 /// Whether the tests of `package` read the file at `path`.

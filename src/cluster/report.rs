@@ -3,12 +3,13 @@
 use std::fmt;
 
 use seedbed_libtest::warning::warn;
+use seedbed_programs::harness::driver::Source;
 use seedbed_programs::harness::show::{Selection, Show, explanation};
 use seedbed_programs::harness::verdict::Verdict;
 
 use crate::case::Case;
 use crate::definition::Definition;
-use crate::simulation::{self, Finding, Seeds, Simulation, Source};
+use crate::simulation::{self, Outcome, Seeds, Simulation};
 use crate::{failure, verdict};
 
 /// What the runs of a cluster have shown. If a test neither asserts anything about it nor reads its
@@ -21,7 +22,7 @@ pub struct Report {
     /// The number of clusters before this one in its test.
     position: u32,
     /// `None` after an assertion, and in the nodes of a later cluster.
-    result: Option<Box<(Case, Simulation, Finding)>>,
+    result: Option<Box<(Case, Simulation, Outcome)>>,
 }
 
 impl Report {
@@ -35,8 +36,8 @@ impl Report {
     pub(crate) fn of(definition: &Definition, position: u32, seeds: Seeds) -> Report {
         let case = Case::begin(format!("cluster {} simulate", position + 1));
         match simulation::run(definition, position, seeds) {
-            Ok((simulation, finding)) => {
-                Report { position, result: Some(Box::new((case, simulation, finding))) }
+            Ok((simulation, outcome)) => {
+                Report { position, result: Some(Box::new((case, simulation, outcome))) }
             }
             Err(reason) => case.refuse(&reason),
         }
@@ -49,7 +50,7 @@ impl Report {
     #[must_use = "a report whose verdict is read no longer asserts that it holds"]
     pub fn verdict(&self) -> verdict::Verdict {
         match self.result.as_deref() {
-            Some((_, _, finding)) => verdict::read(self.position, &finding.verdict),
+            Some((_, _, outcome)) => verdict::read(self.position, &outcome.verdict()),
             None => verdict::of_earlier(self.position).expect("a node does what its test has done"),
         }
     }
@@ -66,16 +67,17 @@ impl Report {
 
     #[track_caller]
     fn assert_pass(&mut self) {
-        let Some((case, simulation, finding)) = self.result.take().map(|parts| *parts) else {
+        let Some((case, simulation, mut outcome)) = self.result.take().map(|parts| *parts) else {
             return;
         };
-        let related = (finding.verdict == Verdict::Holds).then(|| simulation.replay_related());
-        let finding = match related.transpose() {
-            Ok(failure) => failure.flatten().unwrap_or(finding),
-            Err(reason) => case.refuse(&reason),
-        };
-        self.result = Some(Box::new((case, simulation, finding)));
-        self.assert(&|finding| finding.verdict == Verdict::Holds, "");
+        if outcome.verdict() == Verdict::Holds {
+            match simulation.replay_related() {
+                Ok(failure) => outcome = failure.unwrap_or(outcome),
+                Err(reason) => case.refuse(&reason),
+            }
+        }
+        self.result = Some(Box::new((case, simulation, outcome)));
+        self.assert(&|outcome| outcome.verdict() == Verdict::Holds, "");
     }
 
     /// Asserts that a run violates the [property](crate::property) with this name.
@@ -84,8 +86,8 @@ impl Report {
     /// If the verdict is anything else, including a violation of another property.
     #[track_caller]
     pub fn assert_violated(mut self, property: &str) {
-        let is_expected = |finding: &Finding| {
-            finding.verdict.violation().is_some_and(|it| it.property == property)
+        let is_expected = |outcome: &Outcome| {
+            outcome.failure().is_some_and(|trace| trace.property() == Some(property))
         };
         self.assert(&is_expected, &format!("expected a violation of \"{property}\"\n"));
     }
@@ -96,41 +98,43 @@ impl Report {
     /// If the verdict is anything else, including a panic with another message.
     #[track_caller]
     pub fn assert_panics(mut self, expected: &str) {
-        let is_expected = |finding: &Finding| {
-            let trace = finding.trace.as_ref().filter(|_| finding.verdict.violation().is_some());
-            trace.and_then(|it| it.run.panic()).is_some_and(|(_, it)| it.message.contains(expected))
+        let is_expected = |outcome: &Outcome| {
+            outcome
+                .failure()
+                .and_then(|it| it.run.panic())
+                .is_some_and(|(_, it)| it.message.contains(expected))
         };
         self.assert(&is_expected, &format!("expected a panic with \"{expected}\"\n"));
     }
 
     /// Ends the test case. A failure's message begins with `expectation`.
     #[track_caller]
-    fn assert(&mut self, is_expected: &dyn Fn(&Finding) -> bool, expectation: &str) {
-        let Some((case, simulation, finding)) = self.result.take().map(|parts| *parts) else {
+    fn assert(&mut self, is_expected: &dyn Fn(&Outcome) -> bool, expectation: &str) {
+        let Some((case, simulation, outcome)) = self.result.take().map(|parts| *parts) else {
             return;
         };
-        if !is_expected(&finding) {
-            case.fail(&format!("{expectation}{}", failure::message(&simulation, finding)));
+        if !is_expected(&outcome) {
+            case.fail(&format!("{expectation}{}", failure::message(&simulation, outcome)));
         }
         case.end(None);
-        let Finding { heading, notes, trace, source, .. } = &finding;
-        match (source, trace) {
-            (Source::Replay(_), Some(trace)) => {
+        let (heading, notes) = failure::heading_and_notes(&simulation.test, &outcome);
+        match (&outcome.source, &outcome.trace) {
+            (Source::Given(_), Some(trace)) => {
                 let listing = simulation.test.listing(trace, &Selection::all(true));
-                warn(&failure::text(heading, notes, &listing));
+                warn(&failure::text(&heading, &notes, &listing));
             }
-            _ => println!("{}", failure::text(heading, notes, &[])),
+            _ => println!("{}", failure::text(&heading, &notes, &[])),
         }
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Some((_, simulation, finding)) = self.result.as_deref() else { return Ok(()) };
-        let violated = finding.trace.iter().filter(|_| finding.verdict.violation().is_some());
-        let mut notes = finding.notes.clone();
-        notes.extend(violated.flat_map(|trace| explanation(&simulation.test, trace)));
-        f.write_str(&failure::text(&finding.heading, &notes, &[]))
+        let Some((_, simulation, outcome)) = self.result.as_deref() else { return Ok(()) };
+        let (heading, mut notes) = failure::heading_and_notes(&simulation.test, outcome);
+        notes
+            .extend(outcome.failure().into_iter().flat_map(|it| explanation(&simulation.test, it)));
+        f.write_str(&failure::text(&heading, &notes, &[]))
     }
 }
 
@@ -142,14 +146,15 @@ impl fmt::Debug for Report {
 
 impl Drop for Report {
     fn drop(&mut self) {
-        let Some((_, _, finding)) = self.result.as_deref().filter(|_| !std::thread::panicking())
-        else {
+        if std::thread::panicking() {
             return;
-        };
+        }
+        let Some((_, _, outcome)) = self.result.as_deref() else { return };
         // A pass still has to replay the traces of related clusters.
-        match verdict::is_read(self.position) && finding.verdict != Verdict::Holds {
-            true => self.assert(&|_| true, ""),
-            false => self.assert_pass(),
+        if verdict::is_read(self.position) && outcome.verdict() != Verdict::Holds {
+            self.assert(&|_| true, "");
+        } else {
+            self.assert_pass();
         }
     }
 }

@@ -34,4 +34,4 @@ pub mod harness;
 mod maelstrom;
 
 #[cfg(feature = "cli")]
-pub use cli::extension;
+pub use cli::{extension, open_trace};

@@ -14,7 +14,8 @@ use crate::native::process;
 use crate::native::snapshot::Snapshot;
 use crate::options::Options;
 use crate::simulation::machine::Machine;
-use crate::simulation::run::{ENDS, Plan};
+use crate::simulation::plan;
+use crate::simulation::run::ENDS;
 use crate::traces::named;
 
 /// The arguments with which libtest prints one line for each test, and nothing else.
@@ -110,7 +111,7 @@ impl<'a> Lister<'a> {
         let case = self.with_arguments(arguments);
         let mut limits = self.options.limits;
         limits.max_calls = limits.max_calls.max(CALLS_MIN);
-        let mut record = Machine::new(&case, limits).run(&Plan::default())?;
+        let mut record = Machine::new(&case, limits).run(&plan::baseline())?;
         self.written.append(&mut record.outside.written);
         let reason = match record.stop {
             None if !record.run.stdout.is_cut => return Ok(record.run.stdout.text),
@@ -149,7 +150,7 @@ impl<'a> Lister<'a> {
     /// prints anything else.
     fn custom_names(&mut self, options: &[&str]) -> Result<Option<Vec<String>>, String> {
         let case = self.with_arguments(&[&TERSE_LIST, options].concat());
-        let mut record = Machine::new(&case, self.options.limits).run(&Plan::default())?;
+        let mut record = Machine::new(&case, self.options.limits).run(&plan::baseline())?;
         self.written.append(&mut record.outside.written);
         if record.stop.is_some() || record.run.stdout.is_cut {
             return Ok(None);

@@ -1,4 +1,4 @@
-//! `cargo seedbed test`: the tests of a workspace.
+//! The tests of a workspace.
 
 mod build;
 mod listing;
@@ -7,17 +7,16 @@ mod selection;
 use std::collections::BTreeSet;
 
 use clap::Parser;
-use seedbed_programs::harness::text::excerpt;
 use seedbed_support::corpus::default_corpus;
 
-use crate::case::{Case, Id, Invocation};
-use crate::console;
-use crate::options::{CommandLine, Options};
-use crate::suite::{self, Suite};
+use crate::case::{Case, Id, Invocation, Suite};
+use crate::options::{CommandLine, Limits, Options};
 use build::{Artifact, Folders};
-pub use build::{RUNNER, print_invocation};
+pub use build::{RUNNER, build, print_invocation};
 use selection::Selection;
 
+/// The first words of the command that has cargo's tests.
+pub const COMMAND: [&str; 2] = ["cargo", "test"];
 /// The subfolder of the regression traces that has those of cargo's tests.
 const SUBFOLDER: &str = "tests";
 
@@ -37,10 +36,12 @@ fn binary_of(
         Vec::from_iter([&package, &workspace].into_iter().flat_map(|it| it.canonicalize()));
     Ok(Case {
         id: Id { binary, name: None },
+        command: Vec::new(),
         harness,
         private_folders: sources.iter().chain(&built).cloned().collect(),
         build_folders: built.into_iter().filter(|folder| !sources.contains(folder)).collect(),
         regressions: options
+            .shared
             .regressions
             .clone()
             .unwrap_or(package.join(default_corpus()).join(SUBFOLDER)),
@@ -81,44 +82,46 @@ fn note_on_documentation(artifacts: &[Artifact]) -> Option<String> {
         .then(|| format!("left out: the documentation tests of {}", names.join(", ")))
 }
 
-/// Builds and runs the tests, and returns the exit status.
-pub fn run(mut options: Options, line: &CommandLine) -> Result<u8, String> {
-    let has = |option: &str| line.of_cargo.iter().any(|word| word == option);
-    if has("--doc") {
-        return Err("documentation tests are not simulated: run `cargo test --doc`".to_owned());
-    }
-    if !has("--no-run") && !line.rest.iter().any(|word| word == "--list") {
-        options.clear_junit();
-    }
-    options.check()?;
-    let given = suite::given_trace(&options)?;
-    let artifacts = build::build(line)?;
-    if has("--no-run") {
-        return Ok(0);
-    }
+/// The tests that a command line selects, and libtest's options in it.
+pub struct Found {
+    pub suite: Suite,
+    pub selection: Selection,
+    /// How cargo would start the first test binary.
+    pub first: Option<Invocation>,
+}
+
+/// Lists the tests of the `artifacts` that cargo has built for `line`. Fails if there is none.
+pub fn find(
+    artifacts: &[Artifact],
+    line: &CommandLine,
+    options: &Options,
+) -> Result<Found, String> {
     let invocations = build::invocations(line)?;
-    let selection = Selection::parse_from(invocations.iter().take(1).flat_map(|it| &it.arguments));
-    options.test_threads = options.test_threads.or(selection.test_threads);
-    if let Some(invocation) = invocations.first() {
-        options.obey_test_threads(invocation)?;
-    }
+    let first = invocations.first().cloned();
+    let selection = Selection::parse_from(first.iter().flat_map(|it| &it.arguments));
     let folders = build::folders(line)?;
-    suite::watch_signals();
-    let mut suite = suite_of(invocations, &artifacts, &folders, &selection, &options)?;
+    let mut suite = suite_of(invocations, artifacts, &folders, &selection, options)?;
+    let command = [&COMMAND.map(str::to_owned)[..], &line.of_cargo, &line.rest].concat();
+    suite.cases.iter_mut().for_each(|case| case.command.clone_from(&command));
     suite.is_filtered = selection.is_partial() || build::selects_targets(line);
-    suite.notes.extend(note_on_documentation(&artifacts).filter(|_| !build::selects_targets(line)));
+    if !build::selects_targets(line) {
+        suite.notes.extend(note_on_documentation(artifacts));
+    }
     match &selection.filters[..] {
-        _ if !suite.cases.is_empty() => {}
+        _ if !suite.cases.is_empty() => Ok(Found { suite, selection, first }),
         _ if suite.ignored > 0 => {
-            return Err("all selected tests are ignored: add `-- --ignored` to run them".to_owned());
+            Err("all selected tests are ignored: add `-- --ignored` to run them".to_owned())
         }
-        [] => return Err("there is no test to run".to_owned()),
-        filters => return Err(format!("no test matches `{}`", filters.join("` or `"))),
+        [] => Err("there is no test to run".to_owned()),
+        filters => Err(format!("no test matches `{}`", filters.join("` or `"))),
     }
-    if selection.list {
-        let names = suite.cases.iter().map(|case| excerpt(&case.id.to_string(), usize::MAX));
-        console::print(&Vec::from_iter(names));
-        return Ok(0);
-    }
-    suite.run(given, &options, line)
+}
+
+/// Builds the tests of a `command` that begins with `cargo test`, and returns the one that replays a
+/// trace of the test `id`.
+pub fn case_named(id: &Id, command: &[String], limits: Limits) -> Result<Case, String> {
+    let line = CommandLine::split(command, COMMAND.len(), Options::augment_for_cargo);
+    let mut suite = find(&build(&line)?, &line, &Options { limits, ..Options::default() })?.suite;
+    let index = suite.owner(id).ok_or(format!("`{id}` is not among the selected tests"))?;
+    Ok(suite.cases.remove(index))
 }

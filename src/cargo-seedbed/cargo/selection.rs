@@ -4,9 +4,8 @@ use clap::Parser;
 use seedbed_support::parse::parse_threads;
 
 use super::listing::{Lister, Test};
-use crate::case::{Case, Harness};
+use crate::case::{Case, Harness, Suite};
 use crate::options::Options;
-use crate::suite::Suite;
 
 /// The options of libtest, which follow `--`. Those about its output have no effect.
 #[derive(Parser)]

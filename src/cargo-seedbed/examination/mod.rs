@@ -1,25 +1,33 @@
-//! From a test to its verdict: its kept traces, then its seeds, and then its native runs.
+//! From a test to its status. The driver replays its kept traces and runs its seeds, and native runs
+//! then show what a simulated failure or pass says about the real test.
 
 mod replays;
 mod symptom;
 
 use std::time::{Duration, Instant};
 
-use seedbed_programs::harness::shrink::{Budget, shrink};
+use seedbed_programs::harness::campaign::{Campaign, Seeds};
+use seedbed_programs::harness::driver::{self, Driver, Error, Paths, Request, Source, Task};
+use seedbed_programs::harness::front_end::FrontEnd;
+use seedbed_programs::harness::observer::Observer;
+use seedbed_programs::harness::options;
+use seedbed_programs::harness::replays::Entry;
+use seedbed_programs::harness::show::{Selection, Show};
+use seedbed_programs::harness::test::Test as _;
+use seedbed_programs::harness::verdict::Verdict;
 use seedbed_support::interrupt::interrupted;
-use seedbed_support::progress::Progress;
 
 use crate::case::Case;
 use crate::difference::Cause;
 use crate::host_files;
+use crate::kind::{Test, without_passed_test};
 use crate::native::ending::RunLimit;
 use crate::native::{Conditions, Omission};
 use crate::options::{BUDGET, Options};
 use crate::outcome::{Failure, Outcome, Status};
-use crate::seeds::{Pace, Tally};
+use crate::simulation::Simulation;
 use crate::simulation::run::ENDS;
-use crate::simulation::{Simulation, Trace};
-use crate::traces::{self, Saved, named};
+use crate::traces::{Kept, for_user, named};
 
 /// The system calls that all runs of shrinking may make together.
 const SHRINKING_CALLS: u64 = 500_000;
@@ -35,33 +43,71 @@ const POLLING_AFTER_HANG: Duration = Duration::from_secs(30);
 const CHECKED_SLEEP_MAX: Duration = Duration::from_secs(30);
 /// The fewest seeds that must all fail before the simulation is blamed, if time allows.
 const DIFFERENCE_SEEDS: u64 = 20;
-const UNREPEATABLE: &str = "its failure does not repeat: a file of your machine may have changed";
+
+/// What the driver has found.
+type Found = driver::Outcome<Test>;
 
 struct Examination<'a> {
+    driver: Driver<'a, Test>,
     simulation: &'a Simulation,
     options: &'a Options,
-    pace: Pace<'a>,
     begin: Instant,
+    /// When no further seed is started.
+    deadline: Option<Instant>,
     outcome: &'a mut Outcome,
 }
 
-/// Tests `case`, beginning with its `traces`.
-pub fn examine(case: &Case, traces: &[&Saved], options: &Options, pace: Pace<'_>) -> Outcome {
-    let (begin, mut outcome) = (Instant::now(), Outcome::new(case.id.clone()));
-    let result = Simulation::new(case, options.limits).and_then(|simulation| {
-        // Runs that share a file must take turns.
-        let jobs = if simulation.baseline.outside_writes.is_empty() { pace.jobs } else { &|| 1 };
-        let (simulation, pace) = (&simulation, Pace { jobs, ..pace });
-        let mut examination =
-            Examination { simulation, options, pace, begin, outcome: &mut outcome };
+/// The observer of a test whose runs must take turns, because they share a file.
+struct InTurns<'a>(&'a dyn Observer);
+
+impl Observer for InTurns<'_> {
+    fn jobs(&self) -> usize {
+        1
+    }
+
+    fn seed_has_run(&self) {
+        self.0.seed_has_run();
+    }
+}
+
+/// Tests `case`, beginning with its `traces`. With `--replay`, it has only that one.
+pub fn examine(
+    case: &Case,
+    traces: &[Kept],
+    options: &Options,
+    observer: &dyn Observer,
+) -> Outcome {
+    let begin = Instant::now();
+    let mut outcome = Outcome::new(case.id.clone());
+    let test = &Test::new(case, options.limits);
+    let request = &Request {
+        // Whether a failure is kept also depends on the native runs.
+        options: options::Options { keep: false, ..options.shared.clone() },
+        shrinking_steps: SHRINKING_CALLS,
+        regressions: for_user(&case.regressions),
+        failures: for_user(&case.failures),
+    };
+    let result = test.find_programs().map_err(Error::from).and_then(|simulation| {
+        let in_turns = InTurns(observer);
+        let observer =
+            if simulation.baseline.outside_writes.is_empty() { observer } else { &in_turns };
+        let driver = Driver { test, programs: &simulation, request, observer };
+        let mut examination = Examination {
+            driver,
+            simulation: &simulation,
+            options,
+            begin,
+            deadline: None,
+            outcome: &mut outcome,
+        };
         let result = examination.run(traces);
         examination.add_notes();
         result
     });
-    if let Err(reason) = result
+    if let Err(error) = result
         && !interrupted()
     {
-        outcome.notes.insert(0, reason);
+        outcome.notes.insert(0, error.message(FrontEnd::COMMAND_LINE));
         outcome.status = outcome.status.max(Status::NotSimulated);
     }
     let time_to_failure = outcome.tally.found.map(|found| found - begin);
@@ -70,69 +116,64 @@ pub fn examine(case: &Case, traces: &[&Saved], options: &Options, pace: Pace<'_>
 
 impl Examination<'_> {
     /// Sets the status of the outcome. The error says why the test, or its report, is incomplete.
-    fn run(&mut self, traces: &[&Saved]) -> Result<(), String> {
-        for saved in traces {
-            if self.reproduces(saved)? {
-                return Ok(());
-            }
-        }
+    fn run(&mut self, traces: &[Kept]) -> Result<(), Error> {
         if self.options.replay.is_some() {
-            let is_vacuous = self.outcome.tally.lacks_evidence;
-            self.outcome.status = if is_vacuous { Status::Vacuous } else { Status::Passed };
-            return Ok(());
-        }
-        self.run_seeds()?;
-        match self.outcome.tally.first_failure.take() {
-            Some(failure) => self.judge_failure(failure),
-            None if interrupted() => Ok(()),
-            None => self.judge_without_failure(),
-        }
-    }
-
-    /// Runs those seeds that the test needs, and counts them in the outcome.
-    fn run_seeds(&mut self) -> Result<(), String> {
-        let simulation = self.simulation;
-        let budget = self.options.budget().map(|it| it.saturating_sub(simulation.baseline_time));
-        self.pace.deadline = budget.map(|budget| host_files::now() + budget);
-        let mut seeds = self.options.seeds();
-        // Seed 0 has run in any case, and its failure must not go unreported.
-        if seeds.start == 0 || simulation.needs_one_seed() || simulation.baseline.has_failed() {
-            self.outcome.tally.run(simulation, 0..1, self.pace);
-            seeds.start = seeds.start.max(1);
+            return self.replay(&traces[0]);
         }
         // The seeds of a broken test can be left out, unless its native runs would spoil them.
-        let run = &simulation.baseline.run;
-        let leaves_files = !run.changes.is_empty() || run.leaves_temporary_files;
-        if simulation.baseline.property().is_some() && !leaves_files {
-            self.check_natively(&simulation.baseline)?;
-            self.pace.deadline = budget.map(|budget| host_files::now() + budget);
+        let baseline = &self.simulation.baseline;
+        let leaves_files = !baseline.run.changes.is_empty() || baseline.run.leaves_temporary_files;
+        if baseline.verdict.violation().is_some() && !leaves_files && traces.is_empty() {
+            self.check_natively(&baseline.verdict)?;
         }
-        if !simulation.needs_one_seed() && !self.outcome.native.always_fails() {
-            let (tally, first) = (&mut self.outcome.tally, self.options.seeds().start);
-            let rest = tally.run(simulation, seeds, self.pace);
-            if tally.failures() == 0
-                && let Some(failure) =
-                    simulation.failure_of_coverage(first + tally.seeds().saturating_sub(1))
-            {
-                tally.add(failure);
-            }
-            if let Some(failure) = &tally.first_failure
-                && simulation.refutes_hang(failure)?
-            {
-                tally.repeat_failures(simulation)?;
-                tally.run(simulation, rest, self.pace);
-            }
+        let seeds = self.seeds();
+        let mut found = self.driver.find(Task::Test(traces, &seeds))?;
+        self.outcome.replays = found.regressions.0.len();
+        if let Source::Kept(path) = &found.source {
+            let kept = traces.iter().find(|kept| kept.path == *path).expect("it has been replayed");
+            return self.judge_replayed_failure(kept, found);
         }
-        Ok(())
+        self.outcome.notes.extend(found.regressions.0.iter().flat_map(Entry::notes));
+        let verdict_of_seeds = found.summary.verdict();
+        let verdict = found.verdict();
+        self.outcome.tally = std::mem::take(&mut found.summary.totals.statistics);
+        if found.failure().is_some() {
+            self.outcome.status = Status::Flaky;
+            let result = self.judge_failure(&mut found);
+            self.outcome.failure = self.failure_of(found);
+            return result;
+        } else if interrupted() {
+            return Ok(());
+        }
+        if let Verdict::Vacuous { reason, .. } = verdict_of_seeds {
+            self.outcome.notes.push(reason);
+        }
+        self.judge_without_failure(&verdict)
+    }
+
+    /// The seeds that the test needs.
+    fn seeds(&mut self) -> Seeds {
+        let baseline = &self.simulation.baseline;
+        let budget = self.options.budget().map(|it| it.saturating_sub(baseline.time));
+        self.deadline = budget.map(|budget| host_files::now() + budget);
+        let mut range = self.options.shared.all_seeds();
+        let mut listed = Vec::new();
+        if self.simulation.needs_one_seed() || self.outcome.native.always_fails() {
+            range = 0..1;
+        } else if range.start > 0 && baseline.verdict != Verdict::Holds {
+            // Seed 0 has run in any case, and its failure must not go unreported.
+            listed.push(0);
+        }
+        Seeds { listed, range, budget, repeat: Some(1) }
     }
 
     /// The conditions of a native run of a test that `hangs` under a seed, or does not.
     fn conditions(&self, hangs: bool) -> Conditions {
-        let Simulation { baseline, baseline_time, .. } = self.simulation;
+        let baseline = &self.simulation.baseline;
         // A thread may wait for an alarm, or for a socket's timeout. A run that was given up does
         // not tell how long that takes.
         let waits = if baseline.run.is_given_up { 0 } else { baseline.run.end };
-        let usual = 2 * Duration::from_micros(waits) + 10 * *baseline_time;
+        let usual = 2 * Duration::from_micros(waits) + 10 * baseline.time;
         let run_limit = if hangs {
             RunLimit {
                 blocked: BLOCKED_AFTER_HANG + usual,
@@ -153,8 +194,8 @@ impl Examination<'_> {
         }
     }
 
-    /// Makes the native runs that the report of `failure` needs.
-    fn check_natively(&mut self, failure: &Trace) -> Result<(), String> {
+    /// Makes the native runs that the report of a failure with this `verdict` needs.
+    fn check_natively(&mut self, verdict: &Verdict) -> Result<(), String> {
         if self.options.no_native {
             return Ok(());
         }
@@ -164,14 +205,16 @@ impl Examination<'_> {
             self.outcome.native.omission = Some(Omission::Sleeps);
             return Ok(());
         }
-        let conditions = self.conditions(failure.property() == Some(ENDS));
+        let conditions = self.conditions(verdict.violation().is_some_and(|it| it.property == ENDS));
         self.outcome.native.check(&self.simulation.case, conditions)
     }
 
-    fn judge_without_failure(&mut self) -> Result<(), String> {
-        let (case, budget) = (&self.simulation.case, self.begin.elapsed() / NATIVE_PART);
+    /// Searches natively for a failure of a test whose simulation has this `verdict`.
+    fn judge_without_failure(&mut self, verdict: &Verdict) -> Result<(), Error> {
+        let case = &self.simulation.case;
+        let budget = self.begin.elapsed() / NATIVE_PART;
         let conditions = self.conditions(false);
-        let Outcome { native, tally, status, waiting, .. } = self.outcome;
+        let Outcome { native, tally, status, waiting, notes, .. } = self.outcome;
         if let Some(plan) = &tally.given_up {
             let mut machine = self.simulation.machine();
             machine.takes_stacks = true;
@@ -191,50 +234,47 @@ impl Examination<'_> {
         if native.failures > 0 {
             native.check(case, conditions)?;
             *status = if native.always_fails() { Status::Broken } else { Status::FlakyNotRepeated };
-        } else if tally.gap.is_none() && !interrupted() {
-            let is_vacuous =
-                tally.lacks_evidence || native.lacks_evidence || tally.is_vacuous(self.simulation);
-            *status = if is_vacuous { Status::Vacuous } else { Status::Passed };
+        } else if !interrupted() {
+            *status = Status::of_simulation(verdict);
+            if native.lacks_evidence
+                && *verdict == Verdict::Holds
+                && let Verdict::Vacuous { reason, .. } = without_passed_test("native run")
+            {
+                *status = Status::Vacuous;
+                notes.push(reason);
+            }
         }
-        tally.gap.take().map_or(Ok(()), Err)
+        tally.gap.take().map_or(Ok(()), |gap| Err(gap.into()))
     }
 
     /// Whether any seed passes. If only a few have run, this tries some more.
     fn has_passing_seed(&self) -> bool {
-        let (tally, mut further) = (&self.outcome.tally, Tally::default());
+        let tally = &self.outcome.tally;
         if tally.passes > 0 || self.simulation.passing().is_some() {
             return true;
-        } else if tally.seeds() < DIFFERENCE_SEEDS && !self.simulation.needs_one_seed() {
-            further.run(self.simulation, 1..DIFFERENCE_SEEDS, self.pace);
+        } else if tally.seeds() >= DIFFERENCE_SEEDS || self.simulation.needs_one_seed() {
+            return false;
         }
-        further.passes > 0
+        let budget = self.deadline.map(|end| end.saturating_duration_since(host_files::now()));
+        let seeds =
+            Seeds { listed: Vec::new(), range: 1..DIFFERENCE_SEEDS, budget, repeat: Some(1) };
+        let further =
+            Campaign::run(self.driver.test, self.simulation, &seeds, self.driver.observer);
+        further.is_ok_and(|it| it.summary.totals.statistics.passes > 0)
     }
 
-    fn judge_failure(&mut self, trace: Trace) -> Result<(), String> {
-        self.outcome.status = Status::Flaky;
-        let mut failure = Failure::new(trace);
-        let result = self.classify(&mut failure);
-        self.outcome.failure = Some(failure);
-        result
-    }
-
-    /// Shrinks and saves `failure`, and finds out what it says about the test. After an interrupt,
-    /// it is saved as it is.
-    fn classify(&mut self, failure: &mut Failure) -> Result<(), String> {
-        let (simulation, trace) = (self.simulation, &mut failure.trace);
-        let progress = &Progress::hidden();
-        shrink(
-            simulation,
-            &(),
-            trace,
-            Budget { steps: SHRINKING_CALLS, jobs: (self.pace.jobs)(), progress },
-        )?;
-        let repeats = simulation.repeat(trace) != Ok(false);
+    /// Has the failure of a seed shrunk and saved, and finds out what it says about the test.
+    fn judge_failure(&mut self, found: &mut Found) -> Result<(), Error> {
+        let concluded = self.driver.conclude(found, Paths::default());
+        let repeats = !matches!(concluded, Err(Error::Unrepeatable));
         let has_passing_seed = !self.outcome.native.always_fails() && self.has_passing_seed();
         // Native runs may leave files, which later simulated runs would see.
-        let is_kept = self.options.keep && repeats && has_passing_seed;
-        let failure_rate = is_kept.then(|| self.replayer().failure_rate(trace)).transpose()?;
-        self.check_natively(trace)?;
+        let mut measured = None;
+        if self.options.shared.keep && repeats && has_passing_seed {
+            measured = self.driver.measure(found)?;
+        }
+        let trace = found.failure().expect("a seed has failed");
+        self.check_natively(&trace.verdict)?;
         let native = &self.outcome.native;
         self.outcome.status = match (native.passes, native.failures) {
             _ if native.always_fails() => Status::Broken,
@@ -245,25 +285,41 @@ impl Examination<'_> {
             (_, 0) => Status::Difference,
             _ => Status::Flaky,
         };
-        if !repeats {
-            return Err(UNREPEATABLE.to_owned());
-        }
-        failure.path = Some(traces::save(&simulation.case, trace, None)?);
-        match self.outcome.status {
-            Status::Difference => self.outcome.cause = Some(Cause::of(simulation, trace)),
-            Status::Flaky if self.options.keep => self.keep(failure, failure_rate)?,
-            _ => {}
+        concluded?;
+        if self.outcome.status == Status::Difference {
+            self.outcome.cause = Some(Cause::of(self.simulation, trace));
+        } else if self.outcome.status == Status::Flaky && self.options.shared.keep {
+            if measured.is_none() {
+                measured = self.driver.measure(found)?;
+            }
+            measured.map(|measured| self.driver.keep(measured, found)).transpose()?;
         }
         Ok(())
     }
 
+    /// What the report has of the failure that the driver has `found`.
+    fn failure_of(&self, found: Found) -> Option<Failure> {
+        let trace = found.trace?;
+        let selection = Selection::all(self.options.replay.is_some());
+        Some(Failure {
+            listing: self.driver.test.listing(&trace, &selection),
+            trace,
+            path: found.files.map(|files| files.trace),
+            is_regression: false,
+            kept: found.kept,
+            core_files: Vec::new(),
+        })
+    }
+
     /// Notes what the user should know of a test with any verdict.
     fn add_notes(&mut self) {
-        let (simulation, Outcome { tally, native, notes, status, .. }) =
-            (self.simulation, &mut *self.outcome);
+        let simulation = self.simulation;
+        let Outcome { tally, native, notes, status, .. } = self.outcome;
         let baseline = &simulation.baseline;
         tally.outside_writes.extend(baseline.outside_writes.iter().cloned());
-        notes.extend(tally.gap.take().filter(|_| !interrupted()));
+        if !interrupted() {
+            notes.extend(tally.gap.take());
+        }
         if !tally.outside_writes.is_empty() {
             notes.push(format!(
                 "it has changed {}, which its runs share",
@@ -285,15 +341,7 @@ impl Examination<'_> {
         if baseline.run.usage.has_read_input {
             notes.push("it reads its standard input, which is empty".to_owned());
         }
-        if tally.lacks_evidence || native.lacks_evidence {
-            let run = if tally.lacks_evidence { "run" } else { "native run" };
-            notes.push(format!(
-                "a {run} exits with 0, but libtest reports no passed test: the process has exited \
-                 early, has run no test, or has redirected its output"
-            ));
-        } else if *status == Status::Vacuous {
-            notes.push("no thread has been preempted: it needs more seeds".to_owned());
-        } else if *status == Status::Passed && simulation.has_partial_coverage() {
+        if *status == Status::Passed && simulation.has_partial_coverage() {
             notes.push("it is so long that only its beginning has preemptions".to_owned());
         }
     }

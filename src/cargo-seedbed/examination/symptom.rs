@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-use crate::simulation::Trace;
+use crate::kind::Trace;
 use crate::simulation::run::{ENDS, Run};
 
 /// The most bytes of a line of output that a note quotes.

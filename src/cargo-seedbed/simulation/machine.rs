@@ -20,7 +20,8 @@ use seedbed_supervisor::local::{
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
-use super::run::{ENDS, PASSES, Plan, Run};
+use super::plan::Plan;
+use super::run::{ENDS, PASSES, Run};
 use crate::case::{Case, Harness};
 use crate::host_files;
 use crate::options::Limits;
@@ -130,7 +131,7 @@ impl<'a> Machine<'a> {
             let is_special = ["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it));
             path.is_dir() && path.parent().is_some() && !is_special
         };
-        if plan.revision.behaviours().has_users_tmpdir
+        if plan.extra.behaviours().has_users_tmpdir
             && let Some(value) = invocation.variable("TMPDIR").filter(|value| !value.is_empty())
             && let Ok(path) = invocation.folder.join(value).canonicalize()
             && can_be_private(&path)
@@ -160,7 +161,7 @@ impl<'a> Machine<'a> {
         launch.environment.clone_from(&invocation.environment);
         launch.environment.push(("TMPDIR".to_owned(), self.temporary_folder(plan).0.to_owned()));
         launch.seed = plan.seed;
-        launch.rules = plan.revision.behaviours().supervisor;
+        launch.rules = plan.extra.behaviours().supervisor;
         launch.processors = self.processors;
         (launch.memory_max, launch.cpu_max) = (self.limits.memory, self.limits.cpu_limit);
         // Some generators of random numbers are seeded from a clock.
@@ -210,7 +211,7 @@ impl<'a> Machine<'a> {
         })?;
         run.denied = ending.denied;
         let is_blocked = ending.failure.is_none() && run.end > last_activity + NETWORK_TIMEOUT_MAX;
-        if is_blocked && plan.revision.behaviours().blocked_run_ends_at_last_activity {
+        if is_blocked && plan.extra.behaviours().blocked_run_ends_at_last_activity {
             run.end = last_activity;
         }
         run.is_given_up = ending.failure.is_none() && next.is_some() && !is_blocked;

@@ -1,56 +1,19 @@
-//! The plan of a simulated run, and its record.
+//! The record of a simulated run.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use seedbed_programs::harness::plan::{self, Period};
-use seedbed_programs::harness::preemptions::PlannedPreemption;
 use seedbed_programs::harness::stacks::Stacks;
 use seedbed_programs::harness::time::Time;
 use seedbed_supervisor::local::{Denied, Usage};
-use seedbed_supervisor::{Preemption, Site, Switch};
+use seedbed_supervisor::{Site, Switch};
 use serde::{Deserialize, Serialize};
-
-use super::revision::Revision;
 
 /// The property that a test exits with 0.
 pub const PASSES: &str = "the test passes";
 /// The property that a test does not hang.
 pub const ENDS: &str = "the test ends";
-
-/// All that a run depends on, besides the test's files and variables.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Plan {
-    /// The seed of the order of threads, of random bytes, of process ids and of the time of day.
-    pub seed: u64,
-    pub preemptions: Vec<PlannedPreemption>,
-    /// The loops without a system call in which time slices end.
-    pub busy_loops: Vec<Site>,
-    #[serde(default = "Revision::first")]
-    pub revision: Revision,
-}
-
-impl Plan {
-    pub fn new(seed: u64, preemptions: Vec<Preemption>, busy_loops: &[Site]) -> Plan {
-        let planned = |preemption| PlannedPreemption { time: 0, node: 0, preemption };
-        let preemptions = preemptions.into_iter().map(planned).collect();
-        Plan { seed, preemptions, busy_loops: busy_loops.to_vec(), revision: Revision::default() }
-    }
-}
-
-/// All preemptions are pending from the start, so a plan has no times.
-impl plan::Plan for Plan {
-    fn seed(&self) -> u64 {
-        self.seed
-    }
-
-    fn times(&self) -> BTreeSet<Time> {
-        BTreeSet::new()
-    }
-
-    fn remove_time(&mut self, _: &Period) {}
-}
 
 /// What a test has done in one run.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -33,8 +33,18 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     for folder in ["reports/regressions", "reports/regressions/tests"] {
         project.run(&format!("{only_seed_0} --regressions {folder}")).expect(1, &["REPRODUCED"]);
     }
+
+    // The trace follows its test into a module, and a printed command assigns it.
+    project.write("moved.rs", &source);
+    project.write("lib.rs", "mod moved;");
+    project.run(only_seed_0).expect(1, &["REPRODUCED", "moved::race_loses_an_update"]);
     project.write("lib.rs", "#[test] fn other() {}");
-    project.run("cargo seedbed test --no-native --seeds 0").expect(0, &[kept, "is not replayed"]);
+    let all = "cargo seedbed test --no-native --seeds 0";
+    let orphaned = project.run(all).expect(0, &[kept, "is not replayed"]);
+    let (_, assignment) = orphaned.stdout.split_once("assign it with: ").unwrap();
+    let assignment = assignment.lines().next().unwrap().replace("TEST", "other");
+    project.run(&assignment).expect(3, &["is kept for `fixture other`"]);
+    project.run(all).expect(3, &["VACUOUS", "so it tests nothing"]);
     project.write(kept, &text[..text.len() / 2]);
     project.run("cargo seedbed test").expect(2, &[kept, "is damaged"]);
 }

@@ -56,7 +56,8 @@ impl<O: Object> Cluster<O> {
         self.server(Server::new([name], Program::command(line)).port(port))
     }
 
-    /// Another name for [`server_command`](Self::server_command).
+    /// The former name of [`server_command`](Self::server_command).
+    #[deprecated = "use `server_command`"]
     pub fn command(self, name: impl Into<String>, port: u16, line: impl Into<String>) -> Self {
         self.server_command(name, port, line)
     }

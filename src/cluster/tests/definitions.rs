@@ -10,8 +10,8 @@ use seedbed_cluster::{
     OnExit, PartitionKind, Program, Server, Target,
 };
 use seedbed_programs::clusters::file::{self, File};
-use seedbed_programs::clusters::options::{LIMITS, OPTIONS};
 use seedbed_programs::clusters::targets::SETTINGS;
+use seedbed_programs::harness::options::table;
 use serde::de::{self, DeserializeOwned, Deserializer, Visitor};
 use toml::{Table, Value};
 
@@ -127,7 +127,11 @@ fn a_test_can_give_each_key_of_a_file() {
     };
     // A test has Rust's variables for parameters, and `latencies` for the option `latency`.
     compare(keys_of::<File>(), &[&all], &["parameters"]);
-    compare(&[&OPTIONS[..], &LIMITS].concat(), &[&all["options"]], &["latency"]);
+    compare(
+        &Vec::from_iter(table::of_clusters().map(|row| row.name)),
+        &[&all["options"]],
+        &["latency"],
+    );
     compare(&SETTINGS, &[&all["faults"]], &[]);
     compare(
         keys_of::<file::Group>(),
@@ -175,12 +179,12 @@ fn a_file_has_a_key_for_each_method_of_the_builder() {
 
 #[test]
 fn an_error_names_neither_a_file_nor_a_flag() {
-    let plain = || Cluster::new().command("s1", 1, "true").client_command(1, "true");
+    let plain = || Cluster::new().server_command("s1", 1, "true").client_command(1, "true");
     let second = || Server::new(["s2"], Program::command("true"));
     let crashing = || plain().faults([Fault::Crash]);
     for (cluster, expected) in [
         (Cluster::new(), "a cluster needs a client"),
-        (plain().command("a b", 1, "true"), "`a b` is no name for a host"),
+        (plain().server_command("a b", 1, "true"), "`a b` is no name for a host"),
         (Cluster::new().client_command(1, "no-such"), "c1: there is no program no-such"),
         (plain().rate(-1.0), "`rate` must be from 0"),
         (plain().duration(Duration::ZERO), "`duration` must be from"),

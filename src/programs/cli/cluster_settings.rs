@@ -1,69 +1,43 @@
 //! The settings of a cluster's test: the options of the command line, and else those of its file.
 
-use clap::{ArgMatches, Args, Command, FromArgMatches};
-use seedbed::cli::extension::size;
-use seedbed_support::spelling::hint;
+use clap::ArgMatches;
 
-use super::options::{cpu_limit, is_given};
 use crate::clusters::cluster::Source;
-use crate::clusters::file::{self, File};
-use crate::clusters::options::{LIMITS, OPTIONS, with_current_names};
-use crate::clusters::overrides;
-use crate::harness::limits::Limits;
-use crate::harness::settings::{Nemesis, Settings, stored_name};
+use crate::clusters::file::File;
+use crate::clusters::options;
+use crate::harness::options::arguments::is_given;
+use crate::harness::options::table::{self, Row, Values};
+use crate::harness::settings::Nemesis;
 
-/// The options of `test` that apply only to programs, each with the reason why a cluster refuses
+/// The options outside the table that only a program has, each with the reason why a cluster refuses
 /// it.
-const OF_NODES: [(&str, &str); 8] = [
-    ("workload", "the file has `object`"),
-    ("consistency-models", "the file has `model`"),
-    ("node-count", "the file lists the servers"),
+const OF_PROGRAMS: [(&str, &str); 3] = [
     ("nodes", "the file lists the servers"),
-    ("concurrency", "the file lists the clients"),
-    ("topology", "the servers have their own configuration"),
     ("bin", "the file has the commands"),
-    ("real-time", "its network exists only under the supervisor"),
+    ("real_time", "its network exists only under the supervisor"),
 ];
 
-/// The options that only refine `--faults`.
-const OF_FAULTS: [&str; 2] = ["fault-targets", "partition-kinds"];
-
-/// The settings of the command line `matches`, with the defaults of the file's `[options]`.
-pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
-    let given = |option: &str| {
-        let id = stored_name(option).replace('-', "_");
-        let values = matches.get_raw(&id).filter(|_| is_given(matches, &id))?;
-        Some(Vec::from_iter(values.map(|value| value.to_string_lossy())).join(","))
-    };
-    if let Some((option, reason)) = OF_NODES.iter().find(|(option, _)| given(option).is_some()) {
-        return Err(format!("`--{option}` does not apply to a cluster: {reason}"));
+/// The values of the command line `matches`, with the defaults of the file's `[options]`.
+pub fn of(source: &Source, matches: &ArgMatches) -> Result<Values, String> {
+    let of_table = table::all().filter_map(|row| Some((row.name, row.refusal?)));
+    if let Some((id, reason)) = of_table.chain(OF_PROGRAMS).find(|(id, _)| is_given(matches, id)) {
+        return Err(format!("`--{}` does not apply to a cluster: {reason}", id.replace('_', "-")));
     }
-    let File { options: defaults, fault: commands, .. } =
-        File::parse(&source.text).map_err(|reason| source.error(reason))?;
-    let defaults = with_current_names(&defaults).map_err(|reason| source.error(reason))?;
-    let keys = [&OPTIONS[..], &LIMITS].concat();
-    if let Some(key) = defaults.keys().find(|key| !keys.contains(&key.as_str())) {
-        let unknown = || format!("`[options]` has no key `{key}`; {}", hint(key, "keys", keys));
-        return Err(source.error(overrides::misplaced(key, "[options]").unwrap_or_else(unknown)));
+    let given = |row: &Row| is_given(matches, row.name);
+    let file = File::parse(&source.text).map_err(|reason| source.error(reason))?;
+    let mut values = options::read(&file.options, &given).map_err(|reason| source.error(reason))?;
+    for row in table::of_clusters().filter(|row| given(row)) {
+        row.read(matches, &mut values);
     }
-    let arguments = OPTIONS.iter().filter_map(|option| {
-        let value = given(option).or_else(|| defaults.get(*option).map(file::plain))?;
-        (!value.is_empty()).then(|| format!("--{option}={value}"))
-    });
-    let parser = Settings::augment_args(Command::new("test").no_binary_name(true));
-    let parsed =
-        parser.try_get_matches_from(arguments).and_then(|it| Settings::from_arg_matches(&it));
-    let mut settings = parsed.map_err(|error| {
-        let text = error.to_string();
-        let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-        source.error(format!("`[options]`: {reason}"))
-    })?;
-    let lacks_commands = !commands.is_empty() && !settings.nemesis.contains(&Nemesis::Command);
-    if lacks_commands && given("faults").is_none() {
-        settings.nemesis.push(Nemesis::Command);
+    let settings = &mut values.settings;
+    if !given(&table::FAULTS) {
+        if !file.fault.is_empty() && !settings.nemesis.contains(&Nemesis::Command) {
+            settings.nemesis.push(Nemesis::Command);
+        }
+        return Ok(values);
     }
     // The file may refine a fault that the command line has left out.
-    if given("faults").is_some() && OF_FAULTS.iter().all(|option| given(option).is_none()) {
+    if !given(&table::FAULT_TARGETS) && !given(&table::PARTITION_KINDS) {
         if !settings.stops_nodes() {
             settings.nemesis_targets.clear();
         }
@@ -71,21 +45,8 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
             settings.partition_kinds.clear();
         }
     }
-    if given("faults").is_some() && given("long-faults").is_none() {
+    if !given(&table::LONG_FAULTS) {
         settings.long_faults &= settings.can_have_long_faults();
     }
-    Ok(settings)
-}
-
-/// The `limits` of the command line `matches`, with the defaults of the file's `[options]`.
-pub fn limits(source: &Source, matches: &ArgMatches, limits: Limits) -> Result<Limits, String> {
-    let defaults = File::parse(&source.text).map_err(|reason| source.error(reason))?.options;
-    let [cpu, memory] = LIMITS.map(|key| {
-        defaults.get(key).filter(|_| !is_given(matches, &key.replace('-', "_"))).map(file::plain)
-    });
-    let wrong = |reason| source.error(format!("a limit in `[options]`: {reason}"));
-    Ok(Limits {
-        cpu_max: cpu.map_or(Ok(limits.cpu_max), |text| cpu_limit(&text)).map_err(wrong)?,
-        memory_max: memory.map_or(Ok(limits.memory_max), |text| size(&text)).map_err(wrong)?,
-    })
+    Ok(values)
 }

@@ -2,31 +2,29 @@
 //! checks what is left.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use seedbed::cli::extension::{cores, size, threads, warn};
+use clap::{ArgMatches, Args};
+use seedbed::cli::extension::warn;
 use seedbed_support::digest::digest_of;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::output::FAILURES;
 use serde_json::json;
 
-use super::options::cpu_limit;
-use super::{output, signals};
+use super::{output, parsed, signals};
 use crate::clusters::file::FileSystem;
 use crate::crash::{Command, Options, POINTS_MAX, RECOVERIES, Severity, Test};
 use crate::harness::executable::refuse_foreign;
 use crate::harness::limits::Limits;
+use crate::harness::options::Jobs;
+use crate::harness::options::table::{self, Values};
 use crate::harness::text::{excerpt, quoted};
 use crate::harness::verdict::NO_VERDICT;
 
 /// The characters that give a line a meaning which only a shell knows.
 const SHELL_CHARACTERS: &str = "|&;<>()$`*?[{~#\n";
 
-/// The default of `--memory`.
-const MEMORY: &str = "1G";
-
 #[derive(clap::Args)]
-pub struct CrashOptions {
+struct CrashOptions {
     /// The command that stores something, and its arguments. It prints a line for each promise,
     /// such as a write that is durable now
     #[arg(last = true, required_unless_present = "recheck")]
@@ -71,25 +69,31 @@ pub struct CrashOptions {
     #[arg(long, value_name = "N", default_value_t = POINTS_MAX)]
     points: usize,
     /// The seed of the order of threads, of random bytes, and of some power losses
-    #[arg(long, default_value_t = 0)]
+    #[arg(long, alias = "seeds", default_value_t = 0)]
     seed: u64,
-    /// The memory that each command may use
-    #[arg(long, value_name = "SIZE", default_value = MEMORY, value_parser = size)]
-    memory: u64,
-    /// The CPU time for which the check may compute without waiting. The other commands get 12
-    /// times as much
-    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = cpu_limit)]
-    cpu_limit: Duration,
     /// The folder in which a subfolder gets the page and the states of failures
     #[arg(long, value_name = "FOLDER", default_value = FAILURES)]
     out: PathBuf,
-    /// The number of checks at a time
-    #[arg(long, short, value_name = "N", default_value_t = cores(), value_parser = threads)]
-    jobs: usize,
+    #[command(flatten)]
+    jobs: Jobs,
     /// Prints one JSON object. Each of its `failures` has the mildest `fault` that causes it:
     /// crash, power-loss, disk-error, recovery-crash or posix-power-loss
     #[arg(long)]
     json: bool,
+    #[arg(skip)]
+    limits: Limits,
+}
+
+/// Adds its options to the command `crash`.
+pub fn augment(command: clap::Command) -> clap::Command {
+    let cpu_help = "The CPU time for which the check may compute without waiting. The other \
+                    commands get 12 times as much";
+    let memory = table::MEMORY.argument().help("The memory that each command may use");
+    CrashOptions::augment_args(command)
+        .args([memory.long_help(None), table::CPU_LIMIT.argument().help(cpu_help)])
+        .mut_arg("jobs", |it| {
+            it.help("The number of checks at a time [default: one for each core]")
+        })
 }
 
 /// The command for a `line` of the shell. A plain one gets no shell, which saves time in each
@@ -141,25 +145,31 @@ impl CrashOptions {
             recoveries: self.crash_recovery.map_or(0, |count| count.unwrap_or(RECOVERIES)),
             points_max: self.points,
             seed: self.seed,
-            limits: Limits { memory_max: self.memory, cpu_max: self.cpu_limit },
+            limits: self.limits,
         })
     }
 
     /// The shell command that runs the check again in the state that is saved in `state`.
     fn recheck_command(&self, state: &Path) -> String {
         let check = shlex::try_quote(&self.check).expect("no argument has a null character");
-        let words = [
-            Some(format!("{} crash --recheck {}", output::own_name(), output::quoted_path(state))),
-            (self.folder != Path::new("."))
-                .then(|| format!("--folder {}", output::quoted_path(&self.folder))),
-            self.one_file_system.then(|| "--one-file-system".to_owned()),
-            (self.seed != 0).then(|| format!("--seed {}", self.seed)),
-            (size(MEMORY) != Ok(self.memory)).then(|| format!("--memory {}K", self.memory >> 10)),
-            (self.cpu_limit != Limits::default().cpu_max)
-                .then(|| format!("--cpu-limit {}s", self.cpu_limit.as_secs_f64())),
-            Some(format!("--check {check}")),
-        ];
-        Vec::from_iter(words.into_iter().flatten()).join(" ")
+        let mut line =
+            format!("{} crash --recheck {}", output::own_name(), output::quoted_path(state));
+        if self.folder != Path::new(".") {
+            line += &format!(" --folder {}", output::quoted_path(&self.folder));
+        }
+        if self.one_file_system {
+            line += " --one-file-system";
+        }
+        if self.seed != 0 {
+            line += &format!(" --seed {}", self.seed);
+        }
+        if self.limits.memory_max != Limits::default().memory_max {
+            line += &format!(" --memory {}K", self.limits.memory_max >> 10);
+        }
+        if self.limits.cpu_max != Limits::default().cpu_max {
+            line += &format!(" --cpu-limit {}s", self.limits.cpu_max.as_secs_f64());
+        }
+        format!("{line} --check {check}")
     }
 }
 
@@ -179,7 +189,9 @@ fn recheck(test: Test, state: &Path, is_json: bool) -> Result<u8, String> {
 }
 
 /// Runs a crash test, and returns the exit status.
-pub fn run(options: &CrashOptions) -> Result<u8, String> {
+pub fn run(matches: &ArgMatches) -> Result<u8, String> {
+    let limits = Values::of(matches, table::LIMITS).limits.validated()?;
+    let options = CrashOptions { limits, ..parsed(matches) };
     let test = options.test()?;
     let digest = digest_of(&(&options.command, &options.check, &options.setup)) as u32;
     let out = options.out.join(format!("crash-{digest:08x}"));
@@ -191,7 +203,7 @@ pub fn run(options: &CrashOptions) -> Result<u8, String> {
     // The failures so far can be reported only when no check is running any more.
     seedbed_supervisor::local::cancel_steps_if(interrupted);
     let result = test.run(&Options {
-        jobs: options.jobs,
+        jobs: options.jobs.count(),
         out: &out,
         shows_progress: !options.json,
         warn: &tell,

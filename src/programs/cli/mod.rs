@@ -1,7 +1,7 @@
 //! The commands `test` and `crash`, and what `new`, `replay`, `shrink`, `export` and `merge` do for
 //! `test`.
 //!
-//! The commands are written once, for any `Kind` of test. Only this module prints.
+//! The commands are written once, for any kind of test. Only this module prints.
 
 mod cluster_settings;
 mod crash;
@@ -20,9 +20,12 @@ mod traces;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seedbed::cli::extension::Extension;
 
+use crate::harness::junit;
+use crate::harness::show::Show;
 use crate::harness::text::excerpt;
 use crate::{clusters, maelstrom};
 use options::{Debugging, Permission, TestOptions};
+use test::Sharding;
 
 /// The commands of this package, for `seedbed::cli::main_with_extension`.
 pub fn extension() -> Extension {
@@ -33,10 +36,10 @@ pub fn extension() -> Extension {
 }
 
 fn augment(command: Command) -> Command {
-    let test = TestOptions::augment_args(Command::new("test"))
+    let test = TestOptions::augment(Command::new("test"))
         .about("Runs real servers, or a program that speaks Maelstrom's protocol, under faults")
         .display_order(2);
-    let crash = crash::CrashOptions::augment_args(Command::new("crash"))
+    let crash = crash::augment(Command::new("crash"))
         .about(
             "Crashes a command at each system call that changes or syncs a file, and checks what \
              it has stored",
@@ -59,23 +62,42 @@ fn parsed<O: FromArgMatches>(matches: &ArgMatches) -> O {
 fn run(matches: &ArgMatches) -> Option<Result<u8, String>> {
     let result = match matches.subcommand()? {
         ("test", matches) => run_test(matches),
-        ("crash", matches) => crash::run(&parsed(matches)),
+        ("crash", matches) => crash::run(matches),
         ("new", matches) => new::run(matches)?,
-        ("merge", matches) => merge::run::<clusters::Test>(&parsed(matches))
-            .or_else(|| merge::run::<maelstrom::Test>(&parsed(matches)))?,
-        (name, matches) => traces::run(name, matches)?,
-    };
-    // An error may quote a file, which must not control the terminal.
-    let harmless = |error: String| {
-        Vec::from_iter(error.split('\n').map(|line| excerpt(line, usize::MAX))).join("\n")
+        ("merge", matches) => {
+            merge::run::<clusters::Test>(&clusters::SHARD_FORMAT, &parsed(matches)).or_else(
+                || merge::run::<maelstrom::Test>(&maelstrom::SHARD_FORMAT, &parsed(matches)),
+            )?
+        }
+        _ => traces::run::<clusters::Test>(matches)
+            .or_else(|| traces::run::<maelstrom::Test>(matches))
+            .or_else(|| traces::refusal(matches).map(Err))?,
     };
     Some(result.map_err(harmless))
 }
 
+/// Runs `replay`, `shrink` or `export` for a trace of the kind `T`, which another package defines.
+/// Returns `None` for any other command line.
+#[doc(hidden)]
+pub fn open_trace<T: Show>(matches: &ArgMatches) -> Option<Result<u8, String>> {
+    Some(traces::run::<T>(matches)?.map_err(harmless))
+}
+
+/// An error may quote a file, which must not control the terminal.
+fn harmless(error: String) -> String {
+    Vec::from_iter(error.split('\n').map(|line| excerpt(line, usize::MAX))).join("\n")
+}
+
 fn run_test(matches: &ArgMatches) -> Result<u8, String> {
     let options: TestOptions = parsed(matches);
-    match options.names_cluster() {
-        true => test::run(&kinds::cluster_test(&options, matches)?, &options),
-        false => test::run(&kinds::program_test(&options, matches)?, &options),
+    options.shared.junit.as_deref().inspect(|path| junit::clear(path));
+    if options.names_cluster() {
+        let test = kinds::cluster_test(&options, matches)?;
+        let sharding = Sharding { format: clusters::SHARD_FORMAT, definition: test.definition() };
+        test::run(&test, &ownership::of_cluster(&test), sharding, &options)
+    } else {
+        let test = kinds::program_test(&options, matches)?;
+        let sharding = Sharding { format: maelstrom::SHARD_FORMAT, definition: test.definition() };
+        test::run(&test, &ownership::of_program(), sharding, &options)
     }
 }

@@ -5,28 +5,36 @@ use std::path::{Path, PathBuf};
 use seedbed::cli::extension::{coloured, say, verbatim};
 use seedbed_support::label::Label;
 use seedbed_support::output::unwritable;
-use seedbed_support::progress::Progress;
 use serde_json::Value;
 
 use crate::harness::judges::Judges;
-use crate::harness::replays::Replays;
+use crate::harness::observer::Observer;
+use crate::harness::options::Options;
 use crate::harness::show::{Files, Show, Text};
-use crate::harness::summary::Summary;
 use crate::harness::text::{excerpt, quoted, shell_line};
 use crate::harness::verdict::Verdict;
+
+/// A command shows a progress line, unless it prints JSON.
+pub struct Terminal<'a>(pub &'a Options);
+
+impl Observer for Terminal<'_> {
+    fn jobs(&self) -> usize {
+        self.0.jobs.count()
+    }
+
+    fn shows_progress(&self) -> bool {
+        !self.0.json
+    }
+}
 
 /// Prints the first line of a report, in the colour of its verdict.
 pub fn print_heading(heading: &str, verdict: &Verdict) {
     say(format_args!("{}", coloured(&excerpt(heading, usize::MAX), verdict.status())));
 }
 
-/// Prints the first lines of a report on some seeds, and on the regression traces of their test.
-pub fn print_verdict<T: Show>(summary: &Summary<T>, regressions: &Replays) {
-    let of_seeds = summary.verdict();
-    let mut lines = Vec::from_iter(regressions.heading(&T::name(summary), &of_seeds));
-    lines.push(summary.heading());
-    lines.extend(regressions.notes(&of_seeds));
-    print_heading(&lines[0], &regressions.verdict(&of_seeds));
+/// Prints the first lines of a report, of which the first has the colour of its verdict.
+pub fn print_headings(lines: &[String], verdict: &Verdict) {
+    print_heading(&lines[0], verdict);
     print_details(&lines[1..]);
 }
 
@@ -60,7 +68,8 @@ pub fn print_files<T: Show>(test: &T, files: &Files) {
     }
     if test.is_deterministic() {
         let mut words = Vec::from_iter(std::env::args().take(1));
-        words.extend(["replay".to_owned(), path_word(&files.trace), "--".to_owned()]);
+        words.extend(["replay".to_owned(), path_word(&files.trace)]);
+        words.extend(["--fail-on-violation", "--"].map(str::to_owned));
         words.extend(test.command());
         lines.push(Label::Replay.line(&shell_line(&words)));
     }
@@ -81,11 +90,6 @@ fn path_word(path: &Path) -> String {
 
 pub fn quoted_path(path: &Path) -> String {
     shell_line(&[path_word(path)])
-}
-
-/// The progress line of shrinking. A command that prints JSON shows none.
-pub fn shrinking_progress(is_json: bool) -> Progress {
-    Progress::start("smaller runs", None, !is_json)
 }
 
 /// The absolute path of the file at `path`, which need not exist, without symbolic links.

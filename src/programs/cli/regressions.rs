@@ -3,21 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use seedbed_support::corpus::{RESTORE, is_trace};
-use seedbed_support::interrupt::interrupted;
 
-use super::options::TestOptions;
-use super::ownership::{Claim, Owner};
-use crate::harness::front_end::FrontEnd;
-use crate::harness::regressions::{self, ReplayWarning, Replayed, damaged};
-use crate::harness::replays::{Entry, Outcome, Replays};
-use crate::harness::schedules::Replayer;
+use super::ownership::Claim;
+use crate::harness::driver::KeptTrace;
+use crate::harness::options::Options;
+use crate::harness::regressions::{self, damaged};
+use crate::harness::replays::{Entry, Replayed};
+use crate::harness::show::Show;
 use crate::harness::store::Saved;
-use crate::harness::test::Trace;
-use crate::harness::verdict::{Skip, Verdict};
-
-/// Why a trace without evidence is vacuous.
-const TESTS_NOTHING: &str = "its calls no longer succeed, so it tests nothing. Replay it to see \
-                             why. If these calls are meant to fail now, delete the trace";
 
 /// The regression traces of a test.
 pub struct Folder {
@@ -28,124 +21,74 @@ pub struct Folder {
     pub files: Vec<PathBuf>,
 }
 
-/// What the replays of a folder have shown.
-pub struct Findings<T: Claim> {
-    pub replays: Replays,
-    /// The first run that violates a property.
-    pub violation: Option<Trace<T>>,
+/// The files of a folder, by whether they are the test's.
+pub struct Contents<T: Show> {
+    pub own: Vec<KeptTrace<T>>,
+    pub others: Vec<Entry>,
 }
 
 impl Folder {
     /// Lists the folder. One that `--regressions` names must exist, unless `--keep` is to make it.
-    pub fn of<T: Claim>(test: &T, options: &TestOptions) -> Result<Folder, String> {
+    pub fn of<T>(claim: &Claim<T>, options: &Options) -> Result<Folder, String> {
         let is_named = options.regressions.is_some();
-        let path = options.regressions.clone().unwrap_or_else(|| test.default_folder());
+        let path = options.regressions.clone().unwrap_or_else(|| claim.default_folder.clone());
         if is_named && !path.is_dir() && (path.exists() || !options.keep) {
             return Err(format!("`--regressions`: there is no folder {}", path.display()));
         }
         let files = regressions::files(&path);
-        let real = path.canonicalize().ok().zip(test.default_folder().canonicalize().ok());
+        let real = path.canonicalize().ok().zip(claim.default_folder.canonicalize().ok());
         let is_default = real.is_some_and(|(path, default)| path.starts_with(default));
-        let destination = if is_named { path } else { path.join(T::SUBFOLDER) };
+        let destination = if is_named { path } else { path.join(claim.subfolder) };
         Ok(Folder { is_named: is_named && !is_default, destination, files })
     }
 
-    /// Replays the traces of the test. Fails if a file is damaged, or outdated by an edit.
-    pub fn replay<T: Claim>(&self, replayer: &Replayer<'_, T>) -> Result<Findings<T>, String> {
-        let (mut entries, mut violation) = (Vec::new(), None);
-        for path in self.files.iter().take_while(|_| !interrupted()) {
-            let (file, mut kept_on) = (path.display().to_string(), None);
-            let outcome = match Saved::<T>::read(path) {
-                Some(Ok(saved)) => {
-                    kept_on = saved.trace.processor.if_foreign();
-                    Some(self.outcome(replayer, path, &saved, &mut violation)?)
+    /// Reads the files. Fails if one is damaged.
+    pub fn read<T: Show>(&self, test: &T, claim: &Claim<T>) -> Result<Contents<T>, String> {
+        let mut contents = Contents { own: Vec::new(), others: Vec::new() };
+        let conditions = (claim.conditions)(test);
+        for path in &self.files {
+            let saved = Saved::<T>::read(path).transpose();
+            let mut kept_on = None;
+            let outcome = match saved.map_err(|reason| format!("{reason}: {RESTORE}"))? {
+                Some(saved)
+                    if let Some(owner) = (claim.owner)(test, &saved.test, self.is_named) =>
+                {
+                    let mut lacking_settings = (claim.conditions)(&saved.test);
+                    lacking_settings.retain(|setting| !conditions.contains(setting));
+                    contents.own.push(KeptTrace {
+                        path: path.clone(),
+                        saved,
+                        owner,
+                        lacking_settings,
+                    });
+                    continue;
                 }
-                Some(Err(reason)) => return Err(format!("{reason}: {RESTORE}")),
+                Some(saved) => {
+                    kept_on = saved.trace.processor.if_foreign();
+                    Some(Replayed::OfOtherTest)
+                }
                 None => self.outcome_of_other_file(path)?,
             };
-            entries.extend(outcome.map(|outcome| Entry { file, outcome, kept_on }));
+            let file = path.display().to_string();
+            contents.others.extend(outcome.map(|outcome| Entry { file, outcome, kept_on }));
         }
-        Ok(Findings { replays: Replays(entries), violation })
+        Ok(contents)
     }
 
     /// What becomes of a file that is no trace of this kind of test; `None` if nobody would take it
     /// for a trace, such as a page.
-    fn outcome_of_other_file(&self, path: &Path) -> Result<Option<Outcome>, String> {
+    fn outcome_of_other_file(&self, path: &Path) -> Result<Option<Replayed>, String> {
         let is_json = path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json"));
         if !is_json && path.exists() && !path.is_dir() {
             return Ok(None);
         }
         let wrong = "can't be read as a trace";
         if is_trace(path) {
-            Ok(Some(Outcome::OfOtherTest))
+            Ok(Some(Replayed::OfOtherTest))
         } else if path.starts_with(&self.destination) || self.destination.starts_with(path) {
             Err(damaged(path, wrong))
         } else {
-            Ok(Some(Outcome::Skipped(format!("it {wrong}"))))
+            Ok(Some(Replayed::Skipped(format!("it {wrong}"))))
         }
-    }
-
-    /// Replays the trace `saved` from `path`, unless it is another test's. A violating run goes to
-    /// `violation`, if that has none yet.
-    fn outcome<T: Claim>(
-        &self,
-        replayer: &Replayer<'_, T>,
-        path: &Path,
-        saved: &Saved<T>,
-        violation: &mut Option<Trace<T>>,
-    ) -> Result<Outcome, String> {
-        let (test, recorded) = (replayer.test, &saved.test);
-        let owner = test.owner(recorded, self.is_named);
-        if matches!(owner, Owner::Other) {
-            return Ok(Outcome::OfOtherTest);
-        } else if !test.is_deterministic() {
-            return Ok(Outcome::Skipped("the test runs in real time".to_owned()));
-        }
-        let incompatibility = test.incompatibility(saved).or_else(|| test.excluded_fault(saved));
-        Ok(
-            match incompatibility
-                .map_or_else(|| replayer.replay(saved), |it| Ok(Replayed::Incompatibility(it)))?
-            {
-                Replayed::Passes { schedules, warnings: mut typed } => {
-                    let own = test.conditions();
-                    let lacking = recorded.conditions().into_iter().filter(|it| !own.contains(it));
-                    typed.extend(lacking.map(ReplayWarning::OtherSetting));
-                    let mut warnings = Vec::from_iter(typed.iter().map(ReplayWarning::to_string));
-                    if let Owner::Gone(name) = owner {
-                        warnings.push(format!(
-                        "was kept for {name}, which is gone. If that was renamed, change `path` in \
-                         the trace"
-                    ));
-                    }
-                    Outcome::Passes { schedules: schedules + 1, warnings }
-                }
-                Replayed::Fails(trace) => {
-                    let verdict = trace.verdict.clone();
-                    if verdict.violation().is_some() {
-                        violation.get_or_insert(*trace);
-                    }
-                    Outcome::Fails(verdict)
-                }
-                Replayed::TestsNothing => {
-                    Outcome::Fails(Verdict::vacuous(Skip::NoRequestSucceeds, TESTS_NOTHING))
-                }
-                Replayed::Incompatibility(incompatibility) => {
-                    let reason = incompatibility.clause(FrontEnd::CommandLine);
-                    match owner {
-                        Owner::Gone(name) => {
-                            Outcome::Skipped(format!("{name} is gone, and {reason}"))
-                        }
-                        _ if test.is_outdated(recorded, &incompatibility) => {
-                            let advice = "Find its failure again, or delete it";
-                            let path = path.display();
-                            return Err(format!(
-                                "{path} does not fit the cluster: {reason}. {advice}"
-                            ));
-                        }
-                        _ => Outcome::Skipped(reason),
-                    }
-                }
-            },
-        )
     }
 }

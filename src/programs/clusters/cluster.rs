@@ -17,8 +17,9 @@ use super::targets::Targets;
 use super::tasks::Tasks;
 use super::template::Placeholders;
 use crate::harness::front_end::{FrontEnd, Setting};
+use crate::harness::options::table;
 use crate::harness::preemptions::LONG_DELAY_MAX;
-use crate::harness::settings::{Settings, stored_name};
+use crate::harness::settings::Settings;
 use crate::harness::time::{self, Time};
 
 /// The path at which each node sees the folder of the cluster file.
@@ -92,10 +93,10 @@ fn validate_object(file: &File, front_end: FrontEnd) -> Result<(), String> {
         (front_end.name(Setting::OwnHistory), has_history),
     ];
     match keys.iter().find(|(_, is_given)| *is_given) {
-        Some((key, _)) if file.object.is_none() => Err(match front_end {
-            FrontEnd::CommandLine => format!("`{key}` needs an `object`"),
-            FrontEnd::Builder => format!("`{key}` needs a `history` or an `object`"),
-        }),
+        Some((key, _)) if file.object.is_none() => {
+            let needed = front_end.spell("an `object`", "a `history` or an `object`");
+            Err(format!("`{key}` needs {needed}"))
+        }
         _ if file.object.is_some() && file.client.iter().all(|group| group.script) => {
             Err("a `history` needs `clients` besides the `script`".to_owned())
         }
@@ -194,9 +195,9 @@ fn starvation(file: &File, front_end: FrontEnd) -> Result<Option<Time>, String> 
 }
 
 /// Refuses a server that would join after the load, and an `after` that involves one which joins.
-fn validate_joins(nodes: &[Node], settings: &Settings) -> Result<(), String> {
-    let [key, duration] =
-        [Setting::JoinsAt, Setting::Duration].map(|it| settings.front_end.name(it));
+fn validate_joins(nodes: &[Node], settings: &Settings, front_end: FrontEnd) -> Result<(), String> {
+    let key = front_end.name(Setting::JoinsAt);
+    let duration = table::DURATION.spelling(front_end);
     for node @ Node { name, .. } in nodes {
         let mut awaited = node.server().into_iter().flat_map(|it| &it.after).map(|it| &nodes[*it]);
         if node.joins_at() > Some(time::from_seconds(settings.time_limit)) {
@@ -216,27 +217,31 @@ fn validate_joins(nodes: &[Node], settings: &Settings) -> Result<(), String> {
 impl Cluster {
     /// The cluster of a cluster file.
     pub fn new(source: Source, settings: &Settings) -> Result<Cluster, String> {
-        let cluster = source.file().and_then(|file| Cluster::of(&source, &file, settings));
+        let cluster = source
+            .file()
+            .and_then(|file| Cluster::of(&source, &file, settings, FrontEnd::COMMAND_LINE));
         cluster.map_err(|reason| source.error(reason))
     }
 
     /// The cluster that a builder has defined. Its traces store it as a file with this `path`.
     pub fn defined(path: PathBuf, file: &File, settings: &Settings) -> Result<Cluster, String> {
+        let stored_name = |key| table::named(key).map_or(key, |row| row.stored_name());
         let options = file.options.iter().map(|(key, it)| (stored_name(key).into(), it.clone()));
         let text = File { options: options.collect(), ..file.clone() }.text();
-        Cluster::of(&Source { path, text, set: Vec::new() }, file, settings)
+        Cluster::of(&Source { path, text, set: Vec::new() }, file, settings, FrontEnd::BUILDER)
     }
 
     /// The message for an error in the definition, which names the cluster file if there is one.
     pub fn error(&self, reason: String) -> String {
-        match self.front_end {
-            FrontEnd::CommandLine => self.source.error(reason),
-            FrontEnd::Builder => reason,
-        }
+        self.front_end.spell(self.source.error(reason.clone()), reason)
     }
 
-    fn of(source: &Source, file: &File, settings: &Settings) -> Result<Cluster, String> {
-        let front_end = settings.front_end;
+    fn of(
+        source: &Source,
+        file: &File,
+        settings: &Settings,
+        front_end: FrontEnd,
+    ) -> Result<Cluster, String> {
         let members = members(file, front_end)?;
         let names = Vec::from_iter(members.iter().map(|member| member.name));
         let servers = members.iter().filter(|member| member.is_server).count();
@@ -247,7 +252,7 @@ impl Cluster {
             node.map_err(|why| format!("{}: {why}", member.name))
         });
         let mut nodes: Vec<Node> = nodes.collect::<Result<_, _>>()?;
-        validate_joins(&nodes, settings)?;
+        validate_joins(&nodes, settings, front_end)?;
         let first_closure =
             nodes.iter().position(|node| node.program.is_closure()).unwrap_or_default();
         nodes

@@ -12,7 +12,8 @@ use super::cluster::Cluster;
 use super::targets::Link;
 use crate::harness::front_end::Setting;
 use crate::harness::nemesis;
-use crate::harness::plan::PlannedFault;
+use crate::harness::options::table;
+use crate::harness::period::PlannedFault;
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings, Target, name_of};
 use crate::harness::time::Time;
@@ -310,7 +311,8 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
         }
     }
     if settings.long_faults && cluster.has_own_histories() {
-        let [long, own] = [Setting::LongFaults, Setting::OwnHistory].map(|it| front_end.name(it));
+        let long = table::LONG_FAULTS.spelling(front_end);
+        let own = front_end.name(Setting::OwnHistory);
         return Err(format!("`{long}` prolongs the load, which a client with `{own}` can't know"));
     }
     if cluster.script().is_some_and(|script| targets.nodes.contains(&script)) {
@@ -321,7 +323,8 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
         let name = front_end.name(Setting::CrashStop);
         return Err(format!("`{name}` has no effect on a node that never crashes"));
     }
-    Settings { node_count: of_nodes.node_count, ..settings.clone() }.validate()
+    let settings = Settings { node_count: of_nodes.node_count, ..settings.clone() };
+    settings.validate().map_err(|wrong| wrong.message(front_end))
 }
 
 /// The links that may fail, from each of `sites` to each other one for which `is_hit` holds.

@@ -1,27 +1,27 @@
 //! The programs of a cluster, and the folders in which they run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 #[cfg(unix)]
 use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 #[cfg(windows)]
 use std::os::windows::fs::symlink_file as symlink;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::{fs, io};
 
 use seedbed_supervisor::Launch;
-use seedbed_supervisor::local::{Coverage, Mount, Namespace};
+use seedbed_supervisor::local::{Mount, Namespace};
 use seedbed_support::small::{SmallMap, by_insertion};
 
 use super::assertions;
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
+use super::plan::Plan;
 use super::program::Program;
 use super::revision::Behaviours;
+use crate::harness::digests::{Digests, digest_of_file};
 use crate::harness::executable::refuse_foreign;
-use crate::harness::preemptions::{PreemptionPoints, SEVERAL_PROCESSORS};
+use crate::harness::preemptions::SEVERAL_PROCESSORS;
 use crate::harness::scratch;
-use crate::harness::stages::STAGES;
-use crate::harness::summary::{Digests, digest_of_file};
+use crate::harness::stages::Stages;
 
 /// The path of `env`. Programs in the cluster's folder start through it, so that `argv[0]` is their
 /// virtual path.
@@ -45,16 +45,6 @@ pub struct Prepared {
     pub supervisor_failure: Option<String>,
 }
 
-/// What the coverage runs up to one stage have found.
-pub struct Covered {
-    /// The preemption points of each program, by the `group` of its nodes.
-    pub points: BTreeMap<usize, PreemptionPoints>,
-    /// The coverage of each program, which the next stage extends.
-    pub coverage: BTreeMap<usize, Coverage>,
-    /// Whether a limit has kept the runs from following all code.
-    pub is_partial: bool,
-}
-
 /// The programs of a cluster's commands, as they were found on this machine.
 pub struct Commands {
     /// For each node and each first word of its commands, the words that start that program.
@@ -62,7 +52,7 @@ pub struct Commands {
     /// What the setups have left; `None` if the cluster has none.
     pub prepared: Option<Prepared>,
     /// What each stage of the coverage has found, once a seed has needed it.
-    pub covered: [OnceLock<Result<Covered, String>>; STAGES],
+    pub covered: Stages<Plan>,
 }
 
 /// The words that start the program `name` of a node, which is looked for in the node's `PATH`, and

@@ -15,7 +15,6 @@ use super::faults::Fault;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
 use super::traffic::{Capture, Kind, WireEvent};
 use crate::harness::aim;
-use crate::harness::front_end::FrontEnd;
 use crate::harness::show::Selection;
 use crate::harness::stacks::Stack;
 use crate::harness::switches;
@@ -287,7 +286,7 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     lines.extend(run.stacks.advice().map(|advice| format!("  {advice}")));
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");
-        let how = if cluster.front_end == FrontEnd::Builder { "a replay" } else { "`--full`" };
+        let how = cluster.front_end.spell("`--full`", "a replay");
         lines.push(format!("  {how} lists {omitted}, more traffic, and the logs"));
     }
     lines

@@ -38,12 +38,13 @@
 //! |---|---|
 //! | `file`, `options`, `date`, `template`, `targets`, `overrides` | the definition of a cluster |
 //! | `program`, `tasks`, `nodes`, `cluster` | that definition, once it is checked |
-//! | `revision`, `workload`, `faults`, `permanent`, `plan` | what a seed draws |
+//! | `revision`, `workload`, `faults`, `permanent`, `plan`, `stored_plan` | what a seed draws |
 //! | `properties`, `invariant`, `closures`, `assertions` | what must hold, and nodes' reports |
 //! | `host`, `setup` | the programs and their folders |
 //! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
-//! | `history`, `verdict`, `summary` | what a run shows, and a range of seeds |
-//! | `trace`, `shrink`, `regressions` | counterexamples |
+//! | `history`, `verdict` | what a run shows |
+//! | `statistics`, `evidence`, `summary` | a range of seeds: its counts, its verdict, its words |
+//! | `shrink`, `regressions`, `trace` | counterexamples |
 //! | `listing`, `difference`, `page`, `show` | how a trace is shown |
 
 mod assertions;
@@ -51,6 +52,7 @@ pub mod closures;
 pub mod cluster;
 pub mod date;
 mod difference;
+mod evidence;
 mod faults;
 pub mod file;
 #[cfg(feature = "judge")]
@@ -74,6 +76,8 @@ mod setup;
 mod show;
 mod shrink;
 mod simulation;
+mod statistics;
+mod stored_plan;
 mod summary;
 pub mod targets;
 mod tasks;
@@ -84,27 +88,46 @@ mod verdict;
 mod workload;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
-use seedbed_support::output::unwritable;
+use seedbed_supervisor::Preemption;
+use serde_json::{Value, json};
 
-use crate::harness::front_end::Setting;
+use crate::harness::failure_rate::MEASURED;
+use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::limits::Limits;
+use crate::harness::preemptions::PreemptionPoints;
 use crate::harness::settings::Settings;
+use crate::harness::size::{Cost, Effort, OwnPass, Size, Unshrunk};
+use crate::harness::stages;
+use crate::harness::store::Format;
 use crate::harness::test::{self, Execution};
-use crate::harness::time::{self, MILLISECOND};
-use crate::harness::verdict::{Stop, Verdict};
+use crate::harness::time::MILLISECOND;
+use crate::harness::totals::Totals;
+use crate::harness::verdict::{Skip, Stop, Verdict};
 use cluster::Cluster;
+use evidence::Subject;
+use faults::Fault;
 pub use host::Commands;
 use invariant::Invariant;
-use plan::Plan;
+use plan::{Extra, Plan};
 use revision::{Behaviours, Revision};
 use run::Run;
+use statistics::Statistics;
+use stored_plan::StoredPlan;
 pub use trace::Origin;
 use workload::Workload;
 
 /// A judged run of a cluster, with its plan.
 pub type Trace = test::Trace<Test>;
+
+/// The totals of a cluster's seeds.
+pub type Summary = test::Summary<Test>;
+
+/// The subfolder of the regression traces that has those of clusters.
+pub const SUBFOLDER: &str = "clusters";
+
+/// The format of a shard's file.
+pub const SHARD_FORMAT: Format = Format { key: "cluster_shard_version", version: 1 };
 
 /// The test of a cluster: its nodes, and how they are run.
 pub struct Test {
@@ -143,37 +166,14 @@ impl Test {
         })
     }
 
-    /// Repeats the run of `trace`, and writes a core file into `folder`. `request` is `NODE` for
-    /// the end of the run, or `NODE@SECONDS`. Returns the words of the command that opens that
-    /// file.
-    pub fn write_core(
-        &self,
-        commands: &Commands,
-        trace: &Trace,
-        request: &str,
-        folder: &Path,
-    ) -> Result<[PathBuf; 3], String> {
-        let (name, seconds) =
-            request.split_once('@').map_or((request, None), |(name, it)| (name, Some(it)));
-        let names = Vec::from_iter(self.cluster.nodes.iter().map(|node| node.name.as_str()));
-        let node = targets::index_of(name, &names)?;
-        let time = match seconds.map(|text| text.trim_end_matches(['s', ' ']).parse()) {
-            // A listing rounds its times to milliseconds.
-            Some(Ok(seconds @ 0.0..)) => {
-                time::from_seconds(seconds).saturating_add(MILLISECOND / 2)
-            }
-            Some(_) => return Err(format!("`{request}` has no time, such as {name}@1.250")),
-            // The process of a node that exits is gone after its last step.
-            None if trace.run.ends_with_exit_of(node) => trace.run.end.saturating_sub(1),
-            None => trace.run.end,
-        };
-        if time > trace.run.end + MILLISECOND {
-            return Err(format!("the run ends at {}", time::shown(trace.run.end)));
+    /// What defines the test for its shards, besides its settings and the contents of its programs.
+    pub fn definition(&self) -> Vec<Value> {
+        let mut values = vec![json!(self.cluster.source.text), json!(self.cluster.source.set)];
+        // With the default limits, a shard of an earlier release has the same definition.
+        if self.limits != Limits::default() {
+            values.push(json!((self.limits.memory_max, self.limits.cpu_max)));
         }
-        let path = folder.join(format!("{}-{name}.core", self.cluster.source.name()));
-        std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
-        let program = simulation::write_core(self, (commands, &trace.plan), (node, time), &path)?;
-        Ok(["gdb".into(), program, path])
+        values
     }
 
     /// Whether threads are preempted in a run that has only its final calls, as a single node has.
@@ -194,12 +194,29 @@ impl Test {
 }
 
 impl test::Test for Test {
-    type Plan = Plan;
+    type Request = Value;
+    type Fault = Fault;
+    type Extra = Extra;
+    type StoredPlan = StoredPlan;
     type Run = Run;
     type Programs = Commands;
+    type Subject = Subject;
+    type Statistics = Statistics;
+
+    /// A run of real servers takes long.
+    const EFFORT: Effort = Effort {
+        gap_min: 500 * MILLISECOND,
+        quarters_max: 2,
+        tries_further_seeds: false,
+        replay_schedules: MEASURED,
+    };
 
     fn settings(&self) -> &Settings {
         &self.settings
+    }
+
+    fn front_end(&self) -> FrontEnd {
+        self.cluster.front_end
     }
 
     /// Finds the program of each command, and runs the setups. Before any run, it also refuses an
@@ -216,17 +233,16 @@ impl test::Test for Test {
         Ok(commands)
     }
 
-    fn plan(&self, commands: &Commands, seed: u64) -> Result<Plan, String> {
+    fn run_seed(&self, commands: &Commands, seed: u64) -> Result<Trace, String> {
         let mut plan = Plan::of_seed(&self.cluster, self.workload.as_ref(), &self.settings, seed);
         // The first seed shows a shallow bug before the coverage run has taken its time.
-        match self.cluster.has_preemptions && seed > 0 {
-            true => plan.add_preemptions(
-                &self.cluster,
-                &self.covered(commands, self.stage_of(seed))?.points,
-            ),
-            false => plan.add_preemptions(&self.cluster, &BTreeMap::new()),
+        if self.cluster.has_preemptions && seed > 0 {
+            let covered = self.covered(commands, self.stage_of(seed))?;
+            plan.add_preemptions(&self.cluster, &covered.points);
+        } else {
+            plan.add_preemptions(&self.cluster, &BTreeMap::new());
         }
-        Ok(plan)
+        Trace::record(self, commands, &plan)
     }
 
     fn is_valid(&self, plan: &Plan) -> bool {
@@ -241,11 +257,75 @@ impl test::Test for Test {
         verdict::of(self, run, stop)
     }
 
-    fn add_stacks(&self, commands: &Commands, trace: &mut Trace) {
+    fn add_stacks(&self, commands: &Commands, trace: &mut Trace) -> bool {
         trace.run.stacks = simulation::take_stacks(self, commands, trace).unwrap_or_default();
+        true
     }
 
     fn difference(&self, first: &Run, second: &Run) -> Option<Vec<String>> {
         difference::first(&self.cluster, first, second)
+    }
+
+    fn preemptions(run: &Run) -> Vec<Preemption> {
+        run.preemptions().cloned().collect()
+    }
+
+    fn subject(&self, _: &Commands) -> Subject {
+        Subject::of(self)
+    }
+
+    fn totals(&self, commands: &Commands, trace: &Trace) -> Totals<Statistics> {
+        statistics::of_run(self, commands, trace)
+    }
+
+    fn missing_evidence(summary: &Summary) -> Option<Verdict> {
+        evidence::missing(summary)
+    }
+
+    fn reschedule(plan: &mut Plan) {
+        plan.extra.is_cut = false;
+    }
+
+    fn points_for<'a>(
+        &self,
+        commands: &'a Commands,
+        plan: &Plan,
+        node: usize,
+    ) -> Result<Option<&'a PreemptionPoints>, String> {
+        let covered = |stage| self.covered(commands, stage);
+        let group_of = |node: usize| self.cluster.nodes[node].group;
+        let last = self.stage_of(u64::MAX);
+        let stage = stages::first_with_points(&plan.preemptions, last, &covered, &group_of)?;
+        Ok(stage.points.get(&group_of(node)))
+    }
+
+    fn missing_in_replay(&self, replay: &Trace, _: &Trace) -> Option<Verdict> {
+        if self.has_evidence(replay) {
+            return None;
+        }
+        Some(Verdict::vacuous(Skip::NoRequestSucceeds, "its calls no longer succeed"))
+    }
+
+    fn size(trace: &Trace) -> Size {
+        shrink::size(trace)
+    }
+
+    fn cost(Trace { plan, .. }: &Trace) -> Cost {
+        let events = plan.fault_count() + plan.calls.len() + plan.preemptions.len();
+        Cost { parts: events + plan.extra.clients.len(), steps: 0 }
+    }
+
+    /// Accepts every candidate that panics at the same place, if at all.
+    fn is_better(candidate: &Trace, best: &Trace) -> bool {
+        let [one, other] = [candidate, best].map(|it| it.run.panic().map(|(_, it)| &it.location));
+        one == other
+    }
+
+    fn candidates(&self, pass: OwnPass, best: &Trace) -> Vec<Plan> {
+        shrink::candidates(&self.cluster, pass, best)
+    }
+
+    fn finish_shrinking(&self, _: &Commands, best: &mut Trace, old: &Unshrunk) {
+        best.from = format!("seed {}, shrunk", old.seed);
     }
 }

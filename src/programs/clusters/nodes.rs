@@ -130,13 +130,13 @@ pub fn members(file: &File, front_end: FrontEnd) -> Result<Vec<Member<'_>>, Stri
     for (table, groups) in [("server", &file.server), ("client", &file.client)] {
         let is_needed = table == "client" || file.object.is_some();
         if is_needed && groups.is_empty() || groups.iter().any(|group| group.names.is_empty()) {
-            return Err(match front_end {
-                FrontEnd::CommandLine => {
-                    format!("the file needs a `[[{table}]]`, and each needs `names`")
-                }
-                FrontEnd::Builder if groups.is_empty() => format!("a cluster needs a {table}"),
-                FrontEnd::Builder => format!("each program of a {table} needs a node"),
-            });
+            let of_file = format!("the file needs a `[[{table}]]`, and each needs `names`");
+            let of_builder = if groups.is_empty() {
+                format!("a cluster needs a {table}")
+            } else {
+                format!("each program of a {table} needs a node")
+            };
+            return Err(front_end.spell(of_file, of_builder));
         }
         for group in groups {
             let names = group.names.iter().map(String::as_str).enumerate();

@@ -2,63 +2,59 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_support::spelling::hint;
 use serde::Deserialize;
 use serde_json::json;
 use toml::Value;
 
-use crate::harness::limits::Limits;
-use crate::harness::settings::{Settings, current_name, stored_name};
+use super::{file, overrides};
+use crate::harness::options::table::{self, Row, Values};
 
-/// The keys of the table that are fields of [`Settings`].
-pub const OPTIONS: [&str; 13] = [
-    "duration",
-    "rate",
-    "latency",
-    "latency-dist",
-    "faults",
-    "fault-interval",
-    "long-faults",
-    "fault-targets",
-    "partition-kinds",
-    "availability",
-    "key-count",
-    "max-txn-length",
-    "max-writes-per-key",
-];
-
-/// The keys of the table for the limits on CPU time and on memory.
-pub const LIMITS: [&str; 2] = ["cpu-limit", "memory"];
-
-/// The table that stands for `settings` and `limits`, without the defaults of the command line.
-pub fn table(settings: &Settings, limits: Limits) -> BTreeMap<String, Value> {
-    let values = |settings: &Settings, Limits { cpu_max, memory_max }| {
-        let fields = json!(settings);
-        let (seconds, megabytes) = (cpu_max.as_secs_f64(), memory_max as f64 / f64::from(1 << 20));
-        let limits = [format!("{seconds}s").into(), format!("{megabytes}M").into()];
-        OPTIONS
-            .map(|key| fields[stored_name(key).replace('-', "_")].clone())
-            .into_iter()
-            .chain(limits)
-    };
-    let pairs = values(settings, limits).zip(values(&Settings::default(), Limits::default()));
-    let keys = OPTIONS.into_iter().chain(LIMITS);
-    let changed = keys.zip(pairs).filter(|(_, (own, default))| own != default);
-    changed
-        .filter_map(|(key, (own, _))| Some((key.into(), Value::deserialize(own).ok()?)))
-        .collect()
+/// The value of an option as a file has it; `None` if it is empty or false, and so is not stored.
+fn value_of(row: &Row, Values { settings, limits }: &Values) -> Option<Value> {
+    if row.name == table::CPU_LIMIT.name {
+        return Some(format!("{}s", limits.cpu_max.as_secs_f64()).into());
+    } else if row.name == table::MEMORY.name {
+        return Some(format!("{}M", limits.memory_max as f64 / f64::from(1 << 20)).into());
+    }
+    Value::deserialize(&json!(settings)[row.stored_name().replace('-', "_")]).ok()
 }
 
-/// A `table` with the current name of each key. Fails if it has both names of one.
-pub fn with_current_names(
-    table: &BTreeMap<String, Value>,
-) -> Result<BTreeMap<String, Value>, String> {
-    let mut renamed = BTreeMap::new();
-    for (key, value) in table {
-        let name = current_name(key);
-        if renamed.insert(name.to_owned(), value.clone()).is_some() {
-            let other = stored_name(name);
-            return Err(format!("`[options]` has both `{name}` and `{other}`: remove `{other}`"));
+/// The table that stands for `values`, without the defaults of the command line.
+pub fn table_of(values: &Values) -> BTreeMap<String, Value> {
+    let mut changed = BTreeMap::new();
+    for row in table::of_clusters() {
+        if let Some(value) = value_of(row, values)
+            && Some(&value) != value_of(row, &Values::default()).as_ref()
+        {
+            changed.insert(row.name.to_owned(), value);
         }
     }
-    Ok(renamed)
+    changed
+}
+
+/// The values of a file's `options`, and else the defaults of the command line. An option that
+/// `is_overridden` is not read.
+pub fn read(
+    options: &BTreeMap<String, Value>,
+    is_overridden: &dyn Fn(&Row) -> bool,
+) -> Result<Values, String> {
+    let mut values = Values::default();
+    for (key, value) in options {
+        let Some(row) = table::named(key).filter(|row| row.refusal.is_none()) else {
+            let hint = hint(key, "keys", table::of_clusters().map(|row| row.name));
+            let unknown = format!("`[options]` has no key `{key}`; {hint}");
+            return Err(overrides::misplaced(key, "[options]").unwrap_or(unknown));
+        };
+        let name = row.name;
+        if key != name && options.contains_key(name) {
+            return Err(format!("`[options]` has both `{name}` and `{key}`: remove `{key}`"));
+        }
+        let text = file::plain(value);
+        if !text.is_empty() && !is_overridden(row) {
+            let invalid = |why| format!("`[options]`: invalid value '{text}' for `{key}`: {why}");
+            row.set(&mut values, &text).map_err(invalid)?;
+        }
+    }
+    Ok(values)
 }

@@ -3,7 +3,7 @@
 use super::cluster::Cluster;
 use super::faults::Fault;
 use crate::harness::front_end::Setting;
-use crate::harness::plan::PlannedFault;
+use crate::harness::period::PlannedFault;
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::time::Time;

@@ -1,10 +1,8 @@
 //! The plan of a run: all that it depends on, besides the cluster, the settings and the programs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use seedbed_supervisor::Site;
-use seedbed_support::small::{SmallMap, by_insertion};
-use serde::{Deserialize, Serialize};
+use seedbed_support::small::SmallMap;
 use serde_json::Value;
 
 use super::cluster::{Cluster, Role};
@@ -13,7 +11,8 @@ use super::permanent;
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
 use crate::harness::long_faults;
-use crate::harness::plan::{self, Period, PlannedFault};
+use crate::harness::period::PlannedFault;
+use crate::harness::plan;
 use crate::harness::preemptions::{
     LONG_DELAY_MAX, PlannedPreemption, PreemptionPoints, SHORT_DELAY,
 };
@@ -30,42 +29,21 @@ const PREEMPTIONS_PER_CALL: usize = 2;
 /// The most calls in one burst.
 const BURST_MAX: usize = 4;
 
-/// A call that a plan schedules.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PlannedCall {
-    pub time: Time,
-    /// The node index of the client that makes the call. Unless the plan pins clients, an idle one
-    /// may stand in for it.
-    pub client: usize,
-    /// The JSON object that the client reads as a line of its standard input.
-    pub request: Value,
-}
+/// A call of a plan. Its client is a node index, and its request is the JSON object that the client
+/// reads as a line of its standard input.
+pub type PlannedCall = plan::PlannedCall<Value>;
 
-/// The plan of a cluster's run. Its times count from the beginning of the load.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Plan {
-    /// The seed of the latencies, the power losses, and the programs' schedules and random bytes.
-    pub seed: u64,
+/// The plan of a cluster's run.
+pub type Plan = plan::Plan<Value, Fault, Extra>;
+
+/// The parts that only the plan of a cluster has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Extra {
     /// The node indices of the clients that are started, in ascending order.
     pub clients: Vec<usize>,
-    /// The length of the load: no planned call or fault is later.
-    pub duration: Time,
     /// Whether the run ends with the load, without waiting for open calls and for servers.
     pub is_cut: bool,
-    pub calls: Vec<PlannedCall>,
-    /// Whether a call waits while its client is busy. Otherwise the next idle client makes the
-    /// call, and the call is left out if no client is idle.
-    pub pins_clients: bool,
-    pub faults: Vec<PlannedFault<Fault>>,
-    #[serde(default, skip_serializing_if = "Aims::is_off")]
-    pub aims: Aims,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub preemptions: Vec<PlannedPreemption>,
-    /// An instruction of each loop in which a time slice ends without a system call.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub busy_loops: Vec<Site>,
     /// The mean latency of packets, unless it is that of the settings.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Time>,
 }
 
@@ -85,19 +63,8 @@ fn form_bursts(mut calls: &mut [PlannedCall], cluster: &Cluster, seed: u64) {
 impl Plan {
     /// A plan without calls and faults, and with this `seed`. Its run has only the final calls.
     pub fn without_load(&self, seed: u64) -> Plan {
-        Plan {
-            seed,
-            clients: self.clients.clone(),
-            duration: 0,
-            is_cut: false,
-            calls: Vec::new(),
-            pins_clients: true,
-            faults: Vec::new(),
-            aims: Aims::default(),
-            preemptions: Vec::new(),
-            busy_loops: Vec::new(),
-            latency: self.latency,
-        }
+        let extra = Extra { is_cut: false, ..self.extra.clone() };
+        Plan { pins_clients: true, ..Plan::empty(seed, extra) }
     }
 
     /// The kind of each random fault, and of each listed fault at a point.
@@ -196,29 +163,25 @@ impl Plan {
             time = long_faults::next_call(&inserted, time, gap);
         }
         form_bursts(&mut calls, cluster, seed);
-        let latency =
-            cluster.latencies.get(Random::new(seed, "latency").index(cluster.latencies.len()));
+        let mut latency = None;
+        if settings.latency == 0 {
+            let index = Random::new(seed, "latency").index(cluster.latencies.len());
+            latency = cluster.latencies.get(index).map(|it| Time::from(*it) * MILLISECOND);
+        }
+        let extra = Extra { clients: cluster.clients().collect(), is_cut: false, latency };
         Plan {
-            seed,
-            clients: cluster.clients().collect(),
             duration,
-            is_cut: false,
             calls,
-            pins_clients: false,
             faults,
             aims: Aims { inserted, ..aims },
-            preemptions: Vec::new(),
-            busy_loops: Vec::new(),
-            latency: latency
-                .filter(|_| settings.latency == 0)
-                .map(|it| Time::from(*it) * MILLISECOND),
+            ..Plan::empty(seed, extra)
         }
     }
 
     /// Whether a plan from a file, or from shrinking, can be executed.
     pub fn is_valid(&self, cluster: &Cluster) -> bool {
         let is_valid_call = |call: &PlannedCall| {
-            self.clients.contains(&call.client)
+            self.extra.clients.contains(&call.client)
                 && matches!(cluster.nodes[call.client].role, Role::Client)
                 && call.time <= self.duration
                 && call.request["f"].is_string()
@@ -228,9 +191,9 @@ impl Plan {
                 && (planned.begin..=self.duration).contains(&planned.end.unwrap_or(self.duration))
         };
         self.duration <= time::from_seconds(SECONDS_MAX) + long_faults::LENGTHS.end()
-            && !self.clients.is_empty()
-            && self.clients.is_sorted_by(|one, next| one < next)
-            && self.clients.iter().all(|client| cluster.clients().contains(client))
+            && !self.extra.clients.is_empty()
+            && self.extra.clients.is_sorted_by(|one, next| one < next)
+            && self.extra.clients.iter().all(|client| cluster.clients().contains(client))
             && self.calls.iter().all(is_valid_call)
             && self.faults.iter().all(is_valid_fault)
             && self.aims.is_valid(cluster.clients().end, self.duration)
@@ -238,29 +201,6 @@ impl Plan {
                 .preemptions
                 .iter()
                 .all(|it| it.node < cluster.nodes.len() && it.time <= self.duration)
-            && self.latency <= Some(Time::from(u16::MAX) * MILLISECOND)
-    }
-}
-
-impl plan::Plan for Plan {
-    fn seed(&self) -> u64 {
-        self.seed
-    }
-
-    fn times(&self) -> BTreeSet<Time> {
-        let mut times: BTreeSet<_> = by_insertion([0, self.duration]);
-        times.extend(self.calls.iter().map(|call| call.time));
-        times.extend(self.faults.iter().flat_map(PlannedFault::times));
-        times.extend(self.aims.times());
-        times.extend(self.preemptions.iter().map(|preemption| preemption.time));
-        times
-    }
-
-    fn remove_time(&mut self, period: &Period) {
-        period.remove_from_events(&mut self.calls, |call| &mut call.time);
-        period.remove_from_events(&mut self.preemptions, |preemption| &mut preemption.time);
-        period.remove_from_faults(&mut self.faults);
-        self.aims.remove_time(period);
-        self.duration = period.moved(self.duration);
+            && self.extra.latency <= Some(Time::from(u16::MAX) * MILLISECOND)
     }
 }

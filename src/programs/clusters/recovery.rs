@@ -7,7 +7,7 @@ use seedbed_support::small::SmallSet;
 use super::cluster::{Cluster, Role};
 use super::properties::SERVES_CALLS;
 use super::run::{Call, Run};
-use crate::harness::front_end::{FrontEnd, Setting};
+use crate::harness::front_end::Setting;
 use crate::harness::time::{self, MILLISECOND, SECOND, Time};
 use crate::harness::verdict::{Outcome, Violation};
 
@@ -184,14 +184,11 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
         format!("{since} call of {client} succeeds, and its last `{operation}` begins at {begin}")
     };
     // In a `#[test]`, a `recovery` alone would turn the long faults off.
-    let has_long = cluster.front_end == FrontEnd::Builder
-        && cluster.has_default_recovery
-        && run.long_faults().next().is_some();
-    let remedy = if has_long {
-        "set a `recovery` of some minutes, and `long_faults(true)`"
-    } else {
-        "raise `recovery`"
-    };
+    let mut remedy = "raise `recovery`";
+    if cluster.has_default_recovery && run.long_faults().next().is_some() {
+        let of_builder = "set a `recovery` of some minutes, and `long_faults(true)`";
+        remedy = cluster.front_end.spell(remedy, of_builder);
+    }
     let reason =
         format!("{faults}. {failure}. If the cluster only needs longer, {remedy}.{advice}");
     Violation::new(SERVES_CALLS, reason, Some(outage.call))

@@ -2,40 +2,19 @@
 
 use super::cluster::Cluster;
 use super::faults::{Fault, LeaderFault, sites};
-use super::host::Commands;
-use super::plan::{Plan, PlannedCall};
+use super::plan::PlannedCall;
 use super::targets::Link;
 use super::workload::Workload;
 use super::{Test, Trace};
-use crate::harness::aim::AimedFault;
-use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
-use crate::harness::regressions::{Incompatibility, Keep};
-use crate::harness::schedules::Reschedule;
-use crate::harness::settings::Nemesis;
+use crate::harness::incompatibility::Incompatibility;
 use crate::harness::store::Saved;
 use crate::harness::verdict::Verdict;
 
-impl Reschedule for Test {
-    fn movable_parts(plan: &mut Plan) -> (&mut [PlannedPreemption], &mut [AimedFault]) {
-        (&mut plan.preemptions, &mut plan.aims.faults)
-    }
-
-    fn reseeded(plan: &Plan, seed: u64) -> Plan {
-        Plan { seed, is_cut: false, ..plan.clone() }
-    }
-
-    fn points_for<'a>(
-        &self,
-        commands: &'a Commands,
-        plan: &Plan,
-        node: usize,
-    ) -> Result<Option<&'a PreemptionPoints>, String> {
-        Ok(self.covered_for(commands, plan)?.points.get(&self.cluster.nodes[node].group))
-    }
-
-    /// A call must have succeeded, and after faults a final one. A plan without calls needs none.
-    /// An invariant needs a published value, and no client may have given up too early.
-    fn has_evidence(&self, Trace { plan, run, verdict, .. }: &Trace) -> bool {
+impl Test {
+    /// Whether a replay could have shown its bug. A call must have succeeded, and after faults a
+    /// final one. A plan without calls needs none. An invariant needs a published value, and no
+    /// client may have given up too early.
+    pub(super) fn has_evidence(&self, Trace { plan, run, verdict, .. }: &Trace) -> bool {
         let lacks_value = !self.invariants.is_empty() && run.publications().next().is_none();
         if lacks_value || run.impatient.is_some() {
             return false;
@@ -49,24 +28,8 @@ impl Reschedule for Test {
         run.calls.is_empty() && !needs_final
             || successes.any(|call| call.is_final() || !needs_final)
     }
-}
 
-impl Keep for Test {
-    const SUBFOLDER: &str = "clusters";
-
-    fn name_in_files(&self) -> String {
-        self.cluster.source.name()
-    }
-
-    fn target(&self) -> Option<&str> {
-        self.origin.as_ref().map(|origin| origin.target.as_str())
-    }
-
-    fn kinds_of_faults(plan: &Plan) -> Vec<Nemesis> {
-        plan.kinds_of_faults().collect()
-    }
-
-    fn incompatibility(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+    pub(super) fn incompatibility_of(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
         let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
         let names =
             |cluster: &Cluster| Vec::from_iter(cluster.nodes.iter().map(|it| it.name.clone()));
@@ -87,8 +50,11 @@ impl Keep for Test {
             || new.operations != old.operations && !plan.calls.iter().all(is_chosen)
         {
             Some(Incompatibility::Calls)
-        } else if let Some(incompatibility) = Incompatibility::of_faults(self, saved, &plan.faults)
-        {
+        } else if let Some(incompatibility) = Incompatibility::of_faults(
+            [&saved.test.settings, &self.settings],
+            plan.kinds_of_faults(),
+            &plan.faults,
+        ) {
             Some(incompatibility)
         } else if new.may_stay_down < old.may_stay_down.min(endless.count()) {
             Some(Incompatibility::MayStayDown(old.may_stay_down))
@@ -98,7 +64,7 @@ impl Keep for Test {
         }
     }
 
-    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+    pub(super) fn excluded_fault_of(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
         let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
         let (settings, sites) = ([&saved.test.settings, &self.settings], sites(old));
         let may_fail = |link: &Link| old.targets.may_fail(*link);

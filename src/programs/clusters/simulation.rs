@@ -255,7 +255,7 @@ pub fn execute(test: &Test, commands: &Commands, plan: &Plan) -> Result<Executio
     // A client that was never served may be wrong itself. A run without load and faults tells.
     if outage.is_none() && !execution.run.unserved.is_empty() && !outages.is_empty() {
         let mut calm = plan.without_load(plan.seed.wrapping_add(1));
-        calm.clients.retain(|client| Some(*client) != test.cluster.script());
+        calm.extra.clients.retain(|client| Some(*client) != test.cluster.script());
         let (control, _) = simulate(test, commands, &calm, 0)?;
         execution.work += control.work;
         let is_served = |outage: &&Outage| {
@@ -330,7 +330,7 @@ impl<'a> Simulation<'a> {
             plan,
             tracer,
             machines: machines.collect::<Result<_, _>>()?,
-            clients: plan.clients.iter().map(|client| (*client, Client::default())).collect(),
+            clients: plan.extra.clients.iter().map(|client| (*client, Client::default())).collect(),
             links: Links::new(test, plan),
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
@@ -365,7 +365,7 @@ impl<'a> Simulation<'a> {
     fn run_to_end(&mut self) -> Progress {
         self.begin()?;
         self.run_while(&|_| true)?;
-        if !self.plan.is_cut {
+        if !self.plan.extra.is_cut {
             self.check_that_clients_print()?;
             self.check_own_histories()?;
         }
@@ -426,7 +426,7 @@ impl<'a> Simulation<'a> {
             Pending::FinalCallTimeout { client } => self.give_up_final_calls(client)?,
             Pending::ExitTimeout { client } => return Err(self.hang(client, None)),
             Pending::FinalRound => self.begin_rounds(),
-            Pending::EndOfLoad if self.plan.is_cut => self.queue.clear(),
+            Pending::EndOfLoad if self.plan.extra.is_cut => self.queue.clear(),
             Pending::EndOfLoad => self.begin_recovery(),
             // An `undo` that has succeeded meanwhile begins the recovery anew.
             Pending::FinalPhase
@@ -452,7 +452,7 @@ impl<'a> Simulation<'a> {
         self.aimer.note_load(origin);
         self.record(Event::LoadBegins);
         self.note_servers_on_loopback();
-        for client in &plan.clients {
+        for client in &plan.extra.clients {
             match self.cluster.script() == Some(*client) {
                 true => self.schedule_script(*client),
                 false => self.schedule_first_start(*client),
@@ -551,7 +551,7 @@ impl<'a> Simulation<'a> {
     fn outages(&mut self) -> Result<Vec<Outage>, Stop> {
         let is_checked = self.test.behaviours().checks_recovery
             && !self.cluster.may_stay_unavailable
-            && !self.plan.is_cut
+            && !self.plan.extra.is_cut
             && self.killed_nodes().len() <= self.cluster.may_stay_down;
         let is_excused = |client| self.is_excused(client);
         let actual = recovery::Start {
@@ -572,7 +572,7 @@ impl<'a> Simulation<'a> {
         let early = if outages.is_empty() { assumed_outages.first() } else { None };
         self.run.impatient = early.map(|outage| self.run.calls[outage.call].client);
         let mut machines = Vec::new();
-        if !self.plan.is_cut {
+        if !self.plan.extra.is_cut {
             let owed = self.undos.owed(!outages.is_empty());
             machines.extend(owed.map(|undo| self.cluster.tasks.all[undo.0].node));
         }

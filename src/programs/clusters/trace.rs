@@ -1,6 +1,7 @@
 //! The file of a cluster's trace.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use seedbed_support::small::by_insertion;
@@ -9,16 +10,14 @@ use serde::{Deserialize, Serialize};
 use super::cluster::{Cluster, Source};
 use super::host::{self, Commands};
 use super::revision::Revision;
-use super::run::Run;
 use super::{Test, Trace};
+use crate::harness::digests::Digests;
 use crate::harness::failure_rate::FailureRate;
+use crate::harness::incompatibility::Incompatibility;
 use crate::harness::limits::Limits;
 use crate::harness::local_paths::without_local_paths;
-use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::settings::Settings;
-use crate::harness::store::{Format, Saved, Store};
-use crate::harness::summary::Digests;
-use crate::harness::verdict::Outcome;
+use crate::harness::store::{self, Format, Saved, Store};
 
 /// The `#[test]` in which a cluster of `seedbed-cluster` is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +78,7 @@ impl Store for Test {
         let json = serde_json::to_string_pretty(&File {
             cluster_trace_version: Self::FORMAT.version,
             test: self.origin.clone().map(|origin| Origin { failure_rate, ..origin }),
-            failure_rate: failure_rate.filter(|_| self.origin.is_none()),
+            failure_rate: if self.origin.is_none() { failure_rate } else { None },
             file: self.cluster.source.clone(),
             settings: self.settings.clone(),
             memory_max: self.limits.memory_max,
@@ -92,7 +91,7 @@ impl Store for Test {
             trace,
         })?;
         // A `#[test]` may have left the folder of its package.
-        let here = std::env::current_dir().ok().filter(|_| self.origin.is_none());
+        let here = if self.origin.is_none() { std::env::current_dir().ok() } else { None };
         Ok(without_local_paths(&json, here.as_deref().unwrap_or(self.cluster.source.folder())))
     }
 
@@ -136,16 +135,25 @@ impl Store for Test {
 
     /// The saved test with the cluster file and the `--set` options in `command`. The cluster takes
     /// no `--set` option from the trace, because a parameter may be part of a node's command.
-    fn with_command(saved: &Saved<Test>, command: &[String]) -> Result<Test, String> {
+    fn with_command(saved: &Saved<Test>, command: Option<&[String]>) -> Result<Test, String> {
+        let Test { cluster: recorded, settings, limits, revision, origin, .. } = &saved.test;
+        let Some(command) = command else {
+            let mut cluster = Cluster::new(recorded.source.clone(), settings)?;
+            for (node, old) in cluster.nodes.iter_mut().zip(&recorded.nodes) {
+                node.environment.clone_from(&old.environment);
+            }
+            let test = Test::new(cluster, settings.clone(), *limits)?;
+            return Ok(Test { revision: *revision, origin: origin.clone(), ..test });
+        };
         let (path, options) = command.split_first().ok_or("the command is empty")?;
-        let (mut options, mut set) = (options.iter().map(String::as_str), Vec::new());
+        let mut options = options.iter().map(String::as_str);
+        let mut set = Vec::new();
         while let Some(word) = options.next() {
             let setting =
                 if word == "--set" { options.next() } else { word.strip_prefix("--set=") };
             let wrong = "only a cluster file and `--set KEY=VALUE` may follow `--`";
             set.push(setting.ok_or(wrong)?.to_owned());
         }
-        let Test { cluster: recorded, settings, limits, revision, .. } = &saved.test;
         let cluster = Cluster::new(Source::read(path.as_ref(), &set)?, settings)?;
         let names =
             |cluster: &Cluster| Vec::from_iter(cluster.nodes.iter().map(|it| it.name.clone()));
@@ -173,18 +181,34 @@ impl Store for Test {
         notes
     }
 
-    fn preemptions(plan: &mut Self::Plan) -> &mut [PlannedPreemption] {
-        &mut plan.preemptions
+    fn file_name(&self, trace: &Trace) -> String {
+        let target = self.origin.as_ref().map(|origin| origin.target.as_str());
+        store::file_name(&self.cluster.source.name(), target, trace)
     }
 
-    fn points_of<'a>(&self, commands: &'a Commands, node: usize) -> Option<&'a PreemptionPoints> {
-        self.covered(commands, self.stage_of(u64::MAX))
-            .ok()?
-            .points
-            .get(&self.cluster.nodes[node].group)
+    fn named_files(&self) -> Vec<PathBuf> {
+        self.cluster.named_files()
     }
 
-    fn are_calls_served(run: &Run) -> bool {
-        run.calls.iter().all(|call| call.outcome() == Outcome::Ok)
+    fn digests(&self, _: &Commands, trace: &Trace) -> Digests {
+        host::digests(&self.cluster, &trace.inputs)
+    }
+
+    fn incompatibility(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+        self.incompatibility_of(saved)
+    }
+
+    /// A `#[test]` has no options, so only an edit changes it.
+    fn is_outdated(&self, saved: &Saved<Test>, cause: &Incompatibility) -> bool {
+        self.origin.is_some()
+            || match cause {
+                Incompatibility::Nodes(_) | Incompatibility::CustomFault { .. } => true,
+                Incompatibility::Calls => self.cluster.object != saved.test.cluster.object,
+                _ => false,
+            }
+    }
+
+    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+        self.excluded_fault_of(saved)
     }
 }

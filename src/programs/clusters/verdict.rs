@@ -48,7 +48,7 @@ fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
         !(test.behaviours().has_final_rounds && call.is_final() && is_driven)
     };
     let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
-    let unavailable = unavailability(&of_load, &test.settings, "calls");
+    let unavailable = unavailability(&of_load, &test.settings, "calls", test.cluster.front_end);
     let verdict = match run.calls.iter().any(|call| call.outcome() == Outcome::Ok) {
         #[cfg(feature = "judge")]
         true if let Some(judges) = super::history::judges(&test.cluster) => {

@@ -15,7 +15,7 @@ use seedbed_supervisor::point::DiskError;
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
-use super::plan::{Period, PlannedFault};
+use super::period::{Period, PlannedFault};
 use super::points::{CrashPoint, Pattern};
 use super::settings::{Nemesis, SECONDS_MAX, Settings};
 use super::time::{self, MILLISECOND, Time};

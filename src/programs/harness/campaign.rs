@@ -1,63 +1,69 @@
-//! Runs the seeds of a test on all cores, up to the first that fails.
+//! Runs the seeds of a test on all cores, until its kind has seen enough.
 
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
-use super::plan::Plan;
-use super::summary::{Summarize, Summary};
-use super::test::Trace;
+use super::observer::Observer;
+use super::test::{Summary, Test, Trace};
 use super::totals::Totals;
 use super::verdict::Verdict;
 
 /// Without `--repeat`, one in `REPEATED_ONE_IN` seeds runs twice, to detect nondeterminism.
-const REPEATED_ONE_IN: usize = 20;
+const REPEATED_ONE_IN: u64 = 20;
 
 /// Which seeds a campaign runs, and how.
-pub struct Options {
-    pub seeds: Range<u64>,
+#[derive(Clone, Default)]
+pub struct Seeds {
+    /// The seeds that run before those of the `range`.
+    pub listed: Vec<u64>,
+    pub range: Range<u64>,
     /// The time after which no further seed is started.
     pub budget: Option<Duration>,
     /// How often each seed runs. By default, the first, every 20th and a failing one run twice.
     pub repeat: Option<u32>,
-    /// The number of runs at a time.
-    pub jobs: usize,
 }
 
-impl Options {
+impl Seeds {
     /// The number of seeds, limited to what an index can count on any machine.
     pub fn count(&self) -> u64 {
-        self.seeds.end.saturating_sub(self.seeds.start).min(u64::from(u32::MAX / 2))
+        let of_range = self.range.end.saturating_sub(self.range.start);
+        self.listed.len() as u64 + of_range.min(u64::from(u32::MAX / 2))
+    }
+
+    fn nth(&self, index: u64) -> u64 {
+        match self.listed.get(index as usize) {
+            Some(seed) => *seed,
+            None => self.range.start + index - self.listed.len() as u64,
+        }
     }
 }
 
-/// The result of running a range of seeds, up to the first that ends the test.
-pub struct Campaign<T: Summarize> {
+/// The result of running seeds.
+pub struct Campaign<T: Test> {
     pub summary: Summary<T>,
-    /// The trace that a report is about: the last seed's if that seed ends the test, or else the
-    /// first vacuous run's, or else the last seed's.
+    /// The trace that a report is about: the first that decides the test, or else the first vacuous
+    /// run's, or else the last seed's.
     pub shown: Option<Trace<T>>,
-    /// The seed from which `shown` was drawn. Shrinking may give its plan another seed.
-    pub shown_seed: u64,
 }
 
 /// The result of running one seed.
-struct SeedResult<T: Summarize> {
+struct SeedResult<T: Test> {
     trace: Trace<T>,
     totals: Totals<T::Statistics>,
 }
 
 /// Runs a seed `runs` times and compares the runs. By default, only a failing seed runs twice.
-fn run_seed<T: Summarize>(
+fn run_seed<T: Test>(
     test: &T,
     programs: &T::Programs,
     seed: u64,
     runs: Option<u32>,
 ) -> Result<SeedResult<T>, String> {
-    let trace = Trace::record(test, programs, &test.plan(programs, seed)?)?;
+    let trace = test.run_seed(programs, seed)?;
     let mut difference = None;
     for _ in 1..runs.unwrap_or(if trace.property().is_some() { 2 } else { 1 }) {
         if trace.is_repeatable(test) && difference.is_none() {
@@ -69,67 +75,84 @@ fn run_seed<T: Summarize>(
     Ok(SeedResult { totals, trace })
 }
 
-impl<T: Summarize> Campaign<T> {
+impl<T: Test> Campaign<T> {
     /// Runs the seeds. Fails if a run can't be made or judged for a reason outside the system under
     /// test. The result does not depend on the number of jobs.
     pub fn run(
         test: &T,
         programs: &T::Programs,
-        options: &Options,
-        progress: &Progress,
+        seeds: &Seeds,
+        observer: &dyn Observer,
     ) -> Result<Campaign<T>, String> {
-        Campaign::run_listed(test, programs, options, progress, None)
-    }
-
-    /// Like [`run`](Self::run), but a `list` of seeds replaces the range of the options.
-    pub fn run_listed(
-        test: &T,
-        programs: &T::Programs,
-        options: &Options,
-        progress: &Progress,
-        list: Option<&[u64]>,
-    ) -> Result<Campaign<T>, String> {
-        let first = options.seeds.start;
-        let deadline = options.budget.map(|budget| Instant::now() + budget);
-        let work = |index: usize| {
-            let runs = options.repeat.or(index.is_multiple_of(REPEATED_ONE_IN).then_some(2));
-            run_seed(test, programs, list.map_or(first + index as u64, |list| list[index]), runs)
-        };
-        let summary = Summary {
-            subject: test.subject(programs),
-            settings: test.settings().clone(),
-            totals: Totals {
-                seeds: first..first,
-                listed_seeds: list.map(|_| Vec::new()),
-                ..Totals::default()
-            },
-        };
-        let mut campaign = Campaign { summary, shown: None, shown_seed: first };
-        let mut failure = None;
-        // Runs in real time would slow each other down.
-        let jobs = if test.is_deterministic() { options.jobs } else { 1 };
-        let count = list.map_or(options.count() as usize, <[u64]>::len);
-        in_order(jobs, count, progress, work, |result| {
-            match result {
-                Ok(result) => campaign.add(result),
-                Err(reason) => failure = Some(reason),
-            }
-            failure.is_none()
-                && campaign.summary.totals.ending.is_none()
-                && deadline.is_none_or(|end| Instant::now() < end)
-        });
+        let mut campaign = Campaign::run_once(test, programs, seeds, observer)?;
+        if let Some(failure) = campaign.shown.as_ref().filter(|it| it.property().is_some())
+            && test.refutes(programs, failure)?
+        {
+            campaign = Campaign::run_once(test, programs, seeds, observer)?;
+        }
         if interrupted() {
             campaign.summary.totals.ending.get_or_insert(Verdict::incomplete("interrupted"));
         }
-        failure.map_or(Ok(campaign), Err)
+        Ok(campaign)
+    }
+
+    fn run_once(
+        test: &T,
+        programs: &T::Programs,
+        seeds: &Seeds,
+        observer: &dyn Observer,
+    ) -> Result<Campaign<T>, String> {
+        let mut summary = Summary::new(test, programs, seeds.range.start);
+        if !seeds.listed.is_empty() {
+            summary.totals.listed_seeds = Some(Vec::new());
+        }
+        let mut campaign = Campaign { summary, shown: None };
+        let deadline = seeds.budget.map(|budget| T::now() + budget);
+        let total = if seeds.budget.is_none() { Some(seeds.count()) } else { None };
+        let progress = Progress::start("seeds", total, observer.shows_progress());
+        let work = |index: u64| {
+            let runs = seeds.repeat.or(index.is_multiple_of(REPEATED_ONE_IN).then_some(2));
+            run_seed(test, programs, seeds.nth(index), runs)
+        };
+        let mut finished = 0;
+        let mut goes_on = Ok(true);
+        while goes_on == Ok(true) && finished < seeds.count() && !interrupted() {
+            // Runs in real time would slow each other down.
+            let jobs = if test.is_deterministic() { observer.jobs() } else { 1 };
+            // The number of jobs may change, and a pool runs ahead of its results. So the seeds run
+            // in batches, each as large as all before it.
+            let batch = if jobs == 1 { 1 } else { finished.max(jobs as u64) };
+            let count = batch.min(seeds.count() - finished) as usize;
+            let first = finished;
+            let run = |index: usize| work(first + index as u64);
+            in_order(jobs, count, &Progress::hidden(), run, |result| {
+                finished += 1;
+                progress.at(finished);
+                observer.seed_has_run();
+                goes_on = result.map(|result| {
+                    campaign.add(result);
+                    T::goes_on(&campaign.summary, deadline.is_some_and(|end| T::now() >= end))
+                });
+                goes_on == Ok(true)
+            });
+        }
+        goes_on?;
+        let last = campaign.summary.totals.seeds.end.saturating_sub(1);
+        if campaign.summary.verdict().violation().is_none()
+            && let Some(trace) = test.failure_of_coverage(programs, last)
+        {
+            campaign.summary.totals.ending = None;
+            campaign.add(SeedResult { totals: test.totals(programs, &trace), trace });
+        }
+        Ok(campaign)
     }
 
     fn add(&mut self, SeedResult { trace, mut totals }: SeedResult<T>) {
         if totals.difference.is_some() {
             totals.ending.get_or_insert(Verdict::incomplete(T::NONDETERMINISTIC));
         }
-        if totals.ending.is_some() || self.summary.totals.skips.is_empty() {
-            self.shown_seed = trace.plan.seed();
+        let earlier = &self.summary.totals;
+        if earlier.ending.is_none() && (totals.ending.is_some() || earlier.skips.is_empty()) {
             self.shown = Some(trace);
         }
         self.summary.totals.add(totals);

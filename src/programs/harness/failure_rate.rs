@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// The chance that a regression test may have to miss its bug.
 const MISS: f64 = 0.01;
+/// The number of schedules under which a failure is measured, or replayed if it never was measured.
+pub const MEASURED: u32 = 32;
 /// The fewest other schedules under which a regression test runs.
 const SCHEDULES_MIN: u32 = 4;
 /// The most other schedules under which a regression test runs.

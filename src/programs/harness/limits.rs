@@ -27,6 +27,14 @@ impl Limits {
         Limits { memory_max, cpu_max: cpu_max.unwrap_or(Limits::default().cpu_max) }
     }
 
+    /// Refuses a limit on CPU time that is too short for the watchdog of a node.
+    pub fn validated(self) -> Result<Limits, String> {
+        if self.cpu_max < Duration::from_millis(100) {
+            return Err("`--cpu-limit`: the least limit is 0.1s".to_owned());
+        }
+        Ok(self)
+    }
+
     /// The limit on CPU time as a file stores it: `None` for the default.
     pub fn stored_cpu_max(self) -> Option<Duration> {
         Some(self.cpu_max).filter(|limit| *limit != Limits::default().cpu_max)

@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::plan::{Period, PlannedFault};
+use super::period::{Period, PlannedFault};
 use super::random::Random;
 use super::settings::{Nemesis, Settings};
 use super::time::{SECOND, Time};

@@ -10,7 +10,7 @@ use seedbed_support::partition::{Partition, PartitionKind};
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
-use super::plan::PlannedFault;
+use super::period::PlannedFault;
 use super::random::Random;
 use super::settings::{Nemesis, PartitionShape, Settings, Target, name_of};
 use super::time::{self, Time};

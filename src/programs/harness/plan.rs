@@ -1,85 +1,102 @@
-//! The parts that the plans of programs and of clusters share. A plan is all that a run depends on,
-//! besides the test and its programs.
+//! The plan of a run, which is all that the run depends on, besides the test and its programs.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
+use seedbed_supervisor::Site;
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 
+use super::aim::Aims;
+use super::period::{Period, PlannedFault};
+use super::preemptions::PlannedPreemption;
 use super::time::Time;
 
-/// The timed calls and faults of one run. Its times count from the beginning of the load.
-pub trait Plan: Clone + PartialEq + Send + Sync {
-    /// The seed of all random choices that the run makes while it executes the plan.
-    fn seed(&self) -> u64;
+/// A call that a plan schedules, with a request of the type `R`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedCall<R> {
+    pub time: Time,
+    /// The client that makes the call. Unless the plan pins clients, an idle one may stand in for
+    /// it.
+    pub client: usize,
+    pub request: R,
+}
+
+/// The timed calls, faults and preemptions of one run. Its times count from the beginning of the
+/// load.
+///
+/// A kind of test has its own requests `R`, its own faults `F`, and further parts `X`. It also has
+/// its own stored form, because the name of a kept trace has a digest of that JSON.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Plan<R, F, X> {
+    /// The seed of all random choices that the run makes while it executes the plan: latencies,
+    /// power losses, the order of threads, and random bytes.
+    pub seed: u64,
+    /// The length of the load: no planned call or fault is later.
+    pub duration: Time,
+    pub calls: Vec<PlannedCall<R>>,
+    /// Whether a call waits while its client is busy. Otherwise the next idle client makes the
+    /// call, and the call is left out if no client is idle.
+    pub pins_clients: bool,
+    pub faults: Vec<PlannedFault<F>>,
+    pub aims: Aims,
+    pub preemptions: Vec<PlannedPreemption>,
+    /// An instruction of each loop in which a time slice ends without a system call.
+    pub busy_loops: Vec<Site>,
+    pub extra: X,
+}
+
+impl<R, F, X> Plan<R, F, X> {
+    /// A plan without calls, faults and preemptions.
+    pub fn empty(seed: u64, extra: X) -> Self {
+        Plan {
+            seed,
+            duration: 0,
+            calls: Vec::new(),
+            pins_clients: false,
+            faults: Vec::new(),
+            aims: Aims::default(),
+            preemptions: Vec::new(),
+            busy_loops: Vec::new(),
+            extra,
+        }
+    }
+
+    /// The number of random and aimed faults.
+    pub fn fault_count(&self) -> usize {
+        self.faults.len() + self.aims.faults.len()
+    }
+
+    /// Whether a thread is preempted at an instruction, which only a coverage run can find again.
+    pub fn has_sites(&self) -> bool {
+        self.preemptions.iter().any(|planned| planned.preemption.site.is_some())
+    }
 
     /// The times at which something is planned, with the beginning and the end of the load.
-    fn times(&self) -> BTreeSet<Time>;
+    pub fn times(&self) -> BTreeSet<Time> {
+        let mut times: BTreeSet<_> = by_insertion([0, self.duration]);
+        times.extend(self.calls.iter().map(|call| call.time));
+        times.extend(self.faults.iter().flat_map(PlannedFault::times));
+        times.extend(self.aims.times());
+        times.extend(self.preemptions.iter().map(|preemption| preemption.time));
+        times
+    }
 
     /// Removes a period from the plan, with all that lies within it. Everything later happens
     /// earlier.
-    fn remove_time(&mut self, period: &Period);
-
-    /// A copy of the plan without the parts that fit only its recorded run; `None` if the plan has
-    /// no such parts.
-    fn for_another_run(&self) -> Option<Self> {
-        None
+    pub fn remove_time(&mut self, period: &Period) {
+        period.remove_from_events(&mut self.calls, |call| &mut call.time);
+        period.remove_from_events(&mut self.preemptions, |preemption| &mut preemption.time);
+        period.remove_from_faults(&mut self.faults);
+        self.aims.remove_time(period);
+        self.duration = period.moved(self.duration);
     }
 }
 
-/// A fault of the type `F`, and when it is present.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PlannedFault<F> {
-    /// When the fault begins. The skew of a clock is there from the first boot on.
-    pub begin: Time,
-    /// When the fault ends; `None` if it never does.
-    pub end: Option<Time>,
-    pub fault: F,
-}
-
-impl<F> PlannedFault<F> {
-    /// The times at which the fault begins and ends.
-    pub fn times(&self) -> impl Iterator<Item = Time> {
-        [self.begin].into_iter().chain(self.end)
-    }
-}
-
-/// A range of times that is removed from a plan, or has been inserted into it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Period(pub Range<Time>);
-
-impl Period {
-    /// The period from `begin` to the end of a load that lasts `duration`. The period may be empty.
-    pub fn rest(begin: Time, duration: Time) -> Period {
-        Period(begin.min(duration)..duration)
-    }
-
-    pub fn length(&self) -> Time {
-        self.0.end - self.0.start
-    }
-
-    /// The value of `time` after the period has been removed.
-    pub fn moved(&self, time: Time) -> Time {
-        time - (time.clamp(self.0.start, self.0.end) - self.0.start)
-    }
-
-    /// Drops the events within the period, and makes the later ones happen earlier by its length.
-    pub fn remove_from_events<E>(&self, events: &mut Vec<E>, time_of: fn(&mut E) -> &mut Time) {
-        events.retain_mut(|event| {
-            let time = time_of(event);
-            let is_kept = !self.0.contains(time);
-            *time = self.moved(*time);
-            is_kept
-        });
-    }
-
-    /// Cuts this period out of a schedule of faults. A fault that overlaps the period gets shorter,
-    /// a later one moves forward, and one within it is dropped.
-    pub fn remove_from_faults<F>(&self, faults: &mut Vec<PlannedFault<F>>) {
-        for fault in faults.iter_mut() {
-            fault.begin = self.moved(fault.begin);
-            fault.end = fault.end.map(|end| self.moved(end));
-        }
-        faults.retain(|fault| fault.end != Some(fault.begin));
+impl<R: Clone, F: Clone, X: Clone> Plan<R, F, X> {
+    /// A copy of the plan with this `change`.
+    pub fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
+        let mut copy = self.clone();
+        change(&mut copy);
+        copy
     }
 }

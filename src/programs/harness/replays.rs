@@ -10,7 +10,7 @@ use super::verdict::Verdict;
 /// What has become of one file.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Outcome {
+pub enum Replayed {
     /// It passes under so many `schedules`, with its own. Each warning continues its path.
     Passes { schedules: u32, warnings: Vec<String> },
     /// Its replay has this verdict, which is not *holds*.
@@ -24,7 +24,7 @@ pub enum Outcome {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Entry {
     pub file: String,
-    pub outcome: Outcome,
+    pub outcome: Replayed,
     /// The processor of the trace, if it was replayed on another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_on: Option<Processor>,
@@ -33,32 +33,33 @@ pub struct Entry {
 impl Entry {
     /// The verdict, if the replay has not passed.
     fn failure(&self) -> Option<&Verdict> {
-        if let Outcome::Fails(verdict) = &self.outcome { Some(verdict) } else { None }
+        if let Replayed::Fails(verdict) = &self.outcome { Some(verdict) } else { None }
     }
 
-    fn notes(&self) -> Vec<String> {
+    /// What a report says about the file, unless it passes without a warning.
+    pub fn notes(&self) -> Vec<String> {
         let file = &self.file;
         match &self.outcome {
-            Outcome::Passes { warnings, .. } => {
+            Replayed::Passes { warnings, .. } => {
                 warnings.iter().map(|warning| format!("{file} {warning}")).collect()
             }
-            Outcome::Fails(verdict) => {
+            Replayed::Fails(verdict) => {
                 let origin = self.kept_on.map(|it| format!(" from {it}")).unwrap_or_default();
                 vec![format!("in the regression trace {file}{origin}, {}", verdict.clause(""))]
             }
-            Outcome::Skipped(reason) => vec![format!("{file} is not replayed: {reason}")],
-            Outcome::OfOtherTest => Vec::new(),
+            Replayed::Skipped(reason) => vec![format!("{file} is not replayed: {reason}")],
+            Replayed::OfOtherTest => Vec::new(),
         }
     }
 
     fn json(&self) -> Value {
         let mut entry = match &self.outcome {
-            Outcome::Passes { schedules, warnings } => {
+            Replayed::Passes { schedules, warnings } => {
                 json!({ "verdict": "holds", "schedules": schedules, "warnings": warnings })
             }
-            Outcome::Fails(verdict) => verdict.json(),
-            Outcome::Skipped(reason) => json!({ "verdict": null, "reason": reason }),
-            Outcome::OfOtherTest => json!({ "verdict": null, "reason": "it is another test's" }),
+            Replayed::Fails(verdict) => verdict.json(),
+            Replayed::Skipped(reason) => json!({ "verdict": null, "reason": reason }),
+            Replayed::OfOtherTest => json!({ "verdict": null, "reason": "it is another test's" }),
         };
         entry["file"] = json!(self.file);
         if let Some(processor) = self.kept_on {
@@ -101,12 +102,12 @@ impl Replays {
         let (mut passed, mut runs, mut foreign) = (0_u64, 0, 0_u64);
         for Entry { outcome, .. } in &self.0 {
             match outcome {
-                Outcome::Passes { schedules, .. } => {
+                Replayed::Passes { schedules, .. } => {
                     passed += 1;
                     runs += u64::from(*schedules);
                 }
-                Outcome::OfOtherTest => foreign += 1,
-                Outcome::Fails(_) | Outcome::Skipped(_) => {}
+                Replayed::OfOtherTest => foreign += 1,
+                Replayed::Fails(_) | Replayed::Skipped(_) => {}
             }
         }
         let traces = |count| counted(count, "regression trace");
@@ -115,6 +116,14 @@ impl Replays {
         }
         notes.extend((foreign > 0).then(|| format!("left to other tests: {}", traces(foreign))));
         notes
+    }
+
+    /// Replaces the violation of the first file that has one, after its run has been shrunk.
+    pub fn replace_violation(&mut self, verdict: &Verdict) {
+        let is_violated = |it: &&mut Entry| it.failure().and_then(Verdict::violation).is_some();
+        if let Some(entry) = self.0.iter_mut().find(is_violated) {
+            entry.outcome = Replayed::Fails(verdict.clone());
+        }
     }
 
     /// Adds the files to the `report` on seeds that have the verdict `of_seeds`, and gives it the

@@ -1,158 +1,177 @@
-//! The report of a test: its seeds are run, and a failure is shrunk, explained and saved.
+//! The words and the JSON of a report on a range of seeds, and on the outcome of a test.
 
-use std::path::Path;
+use std::collections::BTreeMap;
 
 use seedbed_support::interrupt::interrupted;
-use seedbed_support::output::FAILURES;
-use seedbed_support::progress::Progress;
+use seedbed_support::plural::counted;
+use seedbed_support::small::by_insertion;
 use serde_json::{Value, json};
 
-use super::campaign::{self, Campaign};
-use super::front_end::FrontEnd;
+use super::digests::Digests;
+use super::driver::{Note, Outcome, Source};
+use super::replays::Replays;
 use super::show::{Files, Selection, Show, Text, explanation};
-use super::shrink::{Budget, Shrinking, shrink};
-use super::summary::{Digests, Summary};
-use super::verdict::Verdict;
+use super::test::Summary;
+use super::time;
+use super::totals::Skipped;
+use super::verdict::{Skip, Verdict};
 
-/// The result of a test. After `of_seeds`, a caller may `shrink`, `add_stacks` and `save`.
-pub struct Report<'a, T: Show> {
-    test: &'a T,
-    programs: &'a T::Programs,
-    pub campaign: Campaign<T>,
-    /// The warnings and the advice that the report prints below its first line.
-    pub notes: Vec<String>,
-    /// What shrinking has achieved, once the failure has been shrunk.
-    pub shrinking: Option<Shrinking>,
-    /// The plan that the failure had before it was shrunk.
-    pub original: Option<T::Plan>,
-    /// Where the shown trace was saved, once it has been.
-    pub files: Option<Files>,
-}
-
-/// The warnings and the notes on a range of seeds, which need no trace.
-pub fn notes_on<T: Show>(summary: &Summary<T>) -> Vec<String> {
-    let mut notes = T::warnings(summary);
-    if let Some(difference) = &summary.totals.difference {
-        let advice = match summary.settings.front_end {
-            FrontEnd::CommandLine => ". `--repeat 1` skips this comparison",
-            FrontEnd::Builder => "",
-        };
-        notes.push(format!(
-            "seed {} is nondeterministic. The usual causes are {}{advice}",
-            summary.totals.seeds.end.saturating_sub(1),
-            T::CAUSES_OF_DIFFERENCE
-        ));
-        if seedbed_supervisor::local::has_random_addresses() {
-            let note = "this container keeps address randomisation on, which the supervisor may \
-                        not undo for all mappings: try `--security-opt seccomp=unconfined`";
-            notes.push(note.to_owned());
-        }
-        notes.extend_from_slice(difference);
-    }
-    notes.extend(summary.totals.note_on_outside_writes());
-    notes.extend(summary.totals.points.notes());
-    notes.extend(summary.totals.note_on_stale_disks().filter(|_| summary.settings.loses_writes()));
-    notes.extend(T::notes(summary));
-    notes
-}
-
-impl<'a, T: Show> Report<'a, T> {
-    /// Runs the seeds of a test, up to the first that fails.
-    pub fn of_seeds(
-        test: &'a T,
-        programs: &'a T::Programs,
-        options: &campaign::Options,
-        progress: &Progress,
-    ) -> Result<Report<'a, T>, String> {
-        let campaign = Campaign::run(test, programs, options, progress)?;
-        let mut notes = notes_on(&campaign.summary);
-        if let Some(runs @ 2..) = options.repeat
-            && campaign.summary.totals.difference.is_none()
-            && campaign.shown.as_ref().is_some_and(|trace| trace.is_repeatable(test))
-        {
-            notes.push(format!("each seed has given the same run {runs} times"));
-        }
-        Ok(Report { test, programs, campaign, notes, shrinking: None, original: None, files: None })
-    }
-
-    /// The verdict on all seeds together.
-    pub fn verdict(&self) -> Verdict {
-        self.campaign.summary.verdict()
-    }
-
-    /// Shrinks the failure, if there is a deterministic one and the budget has any steps.
-    pub fn shrink(&mut self, budget: Budget<'_>) {
-        let Some(trace) = &mut self.campaign.shown else { return };
-        let is_repeated = self.campaign.summary.totals.difference.is_none();
-        if trace.property().is_none() || !is_repeated || budget.steps == 0 {
-            return;
-        }
-        let original = trace.plan.clone();
-        match shrink(self.test, self.programs, trace, budget) {
-            Ok(shrinking) => {
-                self.shrinking = Some(shrinking);
-                self.original = Some(original);
-                // The times and lines in the reason must be those of the saved files.
-                self.campaign.summary.totals.ending = Some(trace.verdict.clone());
-                self.notes.extend(self.test.advice(trace));
+impl<T: Show> Summary<T> {
+    /// The warnings and the notes on the seeds, which need no trace.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = T::warnings(self);
+        if let Some(difference) = &self.totals.difference {
+            notes.push(format!(
+                "seed {} is nondeterministic. The usual causes are {}{}",
+                self.totals.seeds.end.saturating_sub(1),
+                T::CAUSES_OF_DIFFERENCE,
+                self.front_end.spell(". `--repeat 1` skips this comparison", "")
+            ));
+            if seedbed_supervisor::local::has_random_addresses() {
+                let note = "this container keeps address randomisation on, which the supervisor \
+                            may not undo for all mappings: try `--security-opt seccomp=unconfined`";
+                notes.push(note.to_owned());
             }
-            Err(why) => self.notes.push(format!("the run is not shrunk, because {why}")),
+            notes.extend_from_slice(difference);
         }
+        notes.extend(self.totals.note_on_outside_writes());
+        notes.extend(self.totals.points.notes());
+        if self.settings.loses_writes() {
+            notes.extend(self.totals.note_on_stale_disks());
+        }
+        notes.extend(T::notes(self));
+        notes
     }
 
-    /// Adds stacks to the failure, if there is one. Shrinking would drop them.
-    pub fn add_stacks(&mut self) {
-        self.campaign.shown.iter_mut().for_each(|it| it.add_stacks(self.test, self.programs));
-    }
-
-    /// Saves the shown trace at `path` and its page at `page`. Without either, only a test that has
-    /// not passed saves its trace, in the folder for failures, unless the run was too large.
-    pub fn save(&mut self, path: Option<&Path>, page: Option<&Path>) -> Result<(), String> {
-        let Campaign { summary, shown: Some(trace), shown_seed, .. } = &self.campaign else {
-            return Ok(());
+    /// The first line of a report.
+    pub fn heading(&self) -> String {
+        let seeds = &self.totals.seeds;
+        let all =
+            self.totals.listed_seeds.as_ref().map_or(format!("{seeds:?}"), |it| format!("{it:?}"));
+        let runs = format!("{} of the seeds {all}", counted(self.totals.runs(), "run"));
+        let verdict = match self.verdict() {
+            Verdict::Holds => format!("no violation in {runs}{}", self.reservations()),
+            Verdict::Violated(violation) => {
+                format!("seed {} violates \"{}\"", seeds.end.saturating_sub(1), violation.property)
+            }
+            // The judge's own reason says whether the check is vacuous or lacks data.
+            Verdict::Vacuous { reason, kind: Skip::NotApplicable } => {
+                format!("no verdict after {runs}: {reason}")
+            }
+            Verdict::Vacuous { reason, .. } => format!("vacuous after {runs}: {reason}"),
+            Verdict::Incomplete { reason } => format!("incomplete after {runs}: {reason}"),
         };
-        let has_no_verdict = self.verdict() != Verdict::Holds && !interrupted();
-        let has_failed = trace.property().is_some() || has_no_verdict && !trace.is_too_large;
-        if has_failed || path.is_some() || page.is_some() {
-            let name = format!("{}-seed-{shown_seed}.json", T::name(summary));
-            let default = Path::new(FAILURES).join(name);
-            let path = path.unwrap_or(&default);
-            self.files = Some(Files::save(self.test, self.programs, trace, path, page)?);
-        }
-        Ok(())
+        format!("{}: {verdict} ({})", T::name(self), T::settings_line(self))
     }
 
-    /// The text of the report below its first line. With `full`, the text lists the whole shown
-    /// run, even after a pass.
-    pub fn text(&self, full: bool) -> Text {
-        let mut text = Text { details: self.notes.clone(), listing: Vec::new() };
-        let Some(trace) = &self.campaign.shown else { return text };
+    /// The first lines of a report on these seeds, and on the `regressions` of their test.
+    pub fn headings(&self, regressions: &Replays) -> Vec<String> {
+        let of_seeds = self.verdict();
+        let mut lines = Vec::from_iter(regressions.heading(&T::name(self), &of_seeds));
+        lines.push(self.heading());
+        lines.extend(regressions.notes(&of_seeds));
+        lines
+    }
+
+    /// The caveats that the first line of a pass adds, such as `, but the check is skipped in 2`.
+    /// The text is empty if there are none.
+    fn reservations(&self) -> String {
+        let mut all = Vec::new();
+        if let skipped @ 1.. = self.totals.skipped() {
+            all.push(format!("the check is skipped in {skipped}"));
+        }
+        if !self.totals.uncovered.is_empty() {
+            all.push("power loss does not cover all writes".to_owned());
+        }
+        all.extend(T::reservation(self));
+        if all.is_empty() { String::new() } else { format!(", but {}", all.join(", and ")) }
+    }
+
+    /// The fields of a report in JSON that need no trace.
+    pub fn json(&self, digests: &Digests) -> Value {
+        let mut report = self.verdict().json();
+        let totals = &self.totals;
+        report["settings"] = json!(self.settings);
+        report["seeds"] = json!(format!("{:?}", totals.seeds));
+        report["runs"] = json!(totals.runs());
+        report["evaluated"] = json!(totals.evaluated);
+        report["skipped"] = json!(totals.skipped());
+        let skips = totals.skips.iter().map(|(kind, Skipped { runs, seed, reason })| {
+            json!({ "kind": kind, "reason": reason, "runs": runs, "seed": seed })
+        });
+        report["skips"] = skips.collect();
+        report["uncovered"] = json!(totals.uncovered);
+        report["outside_writes"] = json!(totals.outside_writes);
+        // A path need not be Unicode, but a key of JSON must be.
+        let digests = digests.iter().map(|(path, digest)| (path.to_string_lossy(), digest));
+        report["program_digests"] = json!(by_insertion::<BTreeMap<_, _>, _>(digests));
+        report["run_digest"] = json!(format!("{:016x}", totals.digest));
+        T::add_json(self, &mut report);
+        let statistics = &mut report["statistics"];
+        statistics["calls"] = json!(totals.calls);
+        statistics["tested_faults"] = json!(totals.faults);
+        if !totals.points.is_empty() {
+            statistics["points"] = json!(totals.points);
+        }
+        statistics["simulated_seconds"] = json!(time::in_seconds(totals.microseconds));
+        report
+    }
+}
+
+impl<T: Show> Outcome<T> {
+    /// The first lines of a report: what decides the verdict, and then what has become of the seeds
+    /// and of the regression traces.
+    pub fn headings(&self, test: &T) -> Vec<String> {
+        match (&self.source, &self.trace) {
+            (Source::Given(_), Some(trace)) => vec![test.heading(trace)],
+            (Source::Kept(_), Some(trace)) => {
+                let heading = self.regressions.heading(&T::name(&self.summary), &trace.verdict);
+                heading.into_iter().chain(self.regressions.notes(&trace.verdict)).collect()
+            }
+            _ => self.summary.headings(&self.regressions),
+        }
+    }
+
+    /// The warnings and the advice that follow the headings.
+    pub fn all_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if let Source::Seed(_) = self.source {
+            notes = self.summary.notes();
+        }
+        notes.extend(self.notes.iter().map(Note::text::<T>));
+        notes
+    }
+
+    /// The text of a report below its headings. With `full`, it lists the whole run, even after a
+    /// pass.
+    pub fn text(&self, test: &T, full: bool) -> Text {
+        let mut text = Text { details: self.all_notes(), listing: Vec::new() };
+        let Some(trace) = &self.trace else { return text };
         let mut is_listed = true;
         if trace.property().is_some() {
-            text.details.extend(self.shrinking.iter().map(Shrinking::to_string));
-            text.details.extend(explanation(self.test, trace));
+            text.details.extend(self.shrinking.iter().map(|it| it.line(test.front_end())));
+            text.details.extend(explanation(test, trace));
         } else {
-            text.details.extend(T::statistics(&self.campaign.summary));
-            let introduction = T::introduction(&self.campaign, trace);
+            text.details.extend(T::statistics(&self.summary));
+            let introduction = T::introduction(&self.summary, trace);
             is_listed = full || introduction.is_some() && !interrupted();
             text.details.extend(introduction.into_iter().flatten());
         }
         if is_listed {
-            text.listing = self.test.listing(trace, &Selection::all(full));
+            text.listing = test.listing(trace, &Selection::all(full));
         }
         text
     }
 
-    /// The digests of the programs that have made the shown run.
-    pub fn digests(&self) -> Digests {
-        let shown = self.campaign.shown.as_ref();
-        shown.map(|trace| self.test.digests(self.programs, trace)).unwrap_or_default()
+    /// The digests of the programs that have made the run.
+    pub fn digests(&self, test: &T, programs: &T::Programs) -> Digests {
+        self.trace.as_ref().map(|trace| test.digests(programs, trace)).unwrap_or_default()
     }
 
-    /// The whole report as one JSON object.
-    pub fn json(&self) -> Value {
-        let mut report = self.campaign.summary.json(&self.digests());
-        report["notes"] = json!(self.notes);
+    /// The report as one JSON object, without the regression traces.
+    pub fn json(&self, test: &T, programs: &T::Programs) -> Value {
+        let mut report = self.summary.json(&self.digests(test, programs));
+        report["notes"] = json!(self.all_notes());
         report["shrinking"] = json!(self.shrinking);
         report["files"] = json!(self.files.as_ref().map(Files::json));
         report

@@ -14,43 +14,16 @@ use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
 
-use super::aim::AimedFault;
-use super::failure_rate::{FailureRate, SCHEDULES_MAX};
-use super::plan::Plan;
-use super::preemptions::{PlannedPreemption, PreemptionPoints};
+use super::failure_rate::{FailureRate, MEASURED, SCHEDULES_MAX};
 use super::random::Random;
-use super::test::{Test, Trace};
+use super::test::{PlanOf, Test, Trace};
 use super::verdict::{AVAILABILITY, Skip, Verdict};
 
-/// The number of schedules under which a failure is measured, or replayed if it never was measured.
-const MEASURED: u32 = 32;
 /// The number of schedules that try one substitute for a lost preemption point.
 const PER_SUBSTITUTE: u32 = 2;
 
-/// How a kind of test runs a plan under other schedules.
-pub trait Reschedule: Test {
-    /// The preemptions of `plan`, and its aimed faults.
-    fn movable_parts(plan: &mut Self::Plan) -> (&mut [PlannedPreemption], &mut [AimedFault]);
-
-    /// A copy of `plan` with this `seed`. A cut run goes on to its end, since its violation may now
-    /// come later.
-    fn reseeded(plan: &Self::Plan, seed: u64) -> Self::Plan;
-
-    /// The preemption points of `node`, among which those of `plan` are looked for.
-    fn points_for<'a>(
-        &'a self,
-        programs: &'a Self::Programs,
-        plan: &Self::Plan,
-        node: usize,
-    ) -> Result<Option<&'a PreemptionPoints>, String>;
-
-    /// Whether a replayed run could have shown its bug. A shrunk plan may have too few calls for
-    /// the verdict *holds*.
-    fn has_evidence(&self, trace: &Trace<Self>) -> bool;
-}
-
 /// Runs saved plans in the current test, with the current programs.
-pub struct Replayer<'a, T: Reschedule> {
+pub struct Replayer<'a, T: Test> {
     pub test: &'a T,
     pub programs: &'a T::Programs,
     /// The number of runs at a time. No result depends on it.
@@ -58,32 +31,36 @@ pub struct Replayer<'a, T: Reschedule> {
 }
 
 /// What the runs of a saved plan have shown.
-pub struct Search<T: Reschedule> {
-    /// The first run that is violated or incomplete, or else the one that has tested most.
+pub struct Search<T: Test> {
+    /// The first run that is violated or incomplete, or else the one that has tested most. That one
+    /// is vacuous if it could not have shown the bug.
     pub trace: Trace<T>,
     /// The number of schedules that the plan needs besides its own.
     pub schedules: u32,
     /// Whether the programs lack a preemption point of the plan.
     pub has_lost_preemption: bool,
-    /// Whether an aimed fault of the plan has not struck in `trace`.
-    pub has_lost_aim: bool,
 }
 
-/// The number of aimed faults that have struck in `trace`.
-pub(super) fn aimed_faults<T: Reschedule>(trace: &Trace<T>) -> usize {
-    T::movable_parts(&mut trace.plan.clone()).1.len()
+/// A copy of `plan` with this `seed`. A cut run goes on to its end, since its violation may now come
+/// later.
+fn with_seed<T: Test>(plan: &PlanOf<T>, seed: u64) -> PlanOf<T> {
+    plan.with(|plan| {
+        plan.seed = seed;
+        T::forget_run(plan);
+        T::reschedule(plan);
+    })
 }
 
-impl<T: Reschedule> Replayer<'_, T> {
+impl<T: Test> Replayer<'_, T> {
     /// The plan under the schedule `number`. Schedule 0 is the plan's own, as far as the programs
     /// still have its preemption points.
-    fn schedule(&self, trace: &Trace<T>, number: u32) -> Result<T::Plan, String> {
-        let (own, is_foreign) = (&trace.plan, trace.processor.if_foreign().is_some());
-        let seed =
-            if number > 0 { digest_of(&(own.seed(), "schedule", number)) } else { own.seed() };
-        let mut plan = T::reseeded(own, seed);
+    fn schedule(&self, trace: &Trace<T>, number: u32) -> Result<PlanOf<T>, String> {
+        let own = &trace.plan;
+        let is_foreign = trace.processor.if_foreign().is_some();
+        let seed = if number > 0 { digest_of(&(own.seed, "schedule", number)) } else { own.seed };
+        let mut plan = with_seed::<T>(own, seed);
         let random = &mut Random::new(seed, "relocation");
-        for planned in T::movable_parts(&mut plan).0 {
+        for planned in &mut plan.preemptions {
             let preemption = &mut planned.preemption;
             if let Some(site) = &preemption.site
                 && let Some(points) = self.test.points_for(self.programs, own, planned.node)?
@@ -104,18 +81,20 @@ impl<T: Reschedule> Replayer<'_, T> {
             }
         }
         // After an edit, other calls may precede that of a crash point.
-        for fault in T::movable_parts(&mut plan).1.iter_mut().filter(|_| number % 4 == 3) {
-            fault.point.after = None;
-            fault.skips = random.below(2 * u64::from(fault.skips) + 2) as u32;
+        if number % 4 == 3 {
+            for fault in &mut plan.aims.faults {
+                fault.point.after = None;
+                fault.skips = random.below(2 * u64::from(fault.skips) + 2) as u32;
+            }
         }
         Ok(plan)
     }
 
     /// The number of schedules that try the substitutes for the preemption points of `plan` that
     /// the programs have lost; `None` if they have lost none.
-    fn schedules_for_lost_points(&self, plan: &T::Plan) -> Result<Option<u32>, String> {
+    fn schedules_for_lost_points(&self, plan: &PlanOf<T>) -> Result<Option<u32>, String> {
         let mut most = None;
-        for planned in T::movable_parts(&mut plan.clone()).0 {
+        for planned in &plan.preemptions {
             if let Some(site) = &planned.preemption.site
                 && let Some(points) = self.test.points_for(self.programs, plan, planned.node)?
                 && points.has_lost(site)
@@ -124,6 +103,22 @@ impl<T: Reschedule> Replayer<'_, T> {
             }
         }
         Ok(most.map(|substitutes| SCHEDULES_MAX.min(substitutes * PER_SUBSTITUTE)))
+    }
+
+    /// Executes `plan`, which is that of `failure` under the schedule `number`.
+    fn record(
+        &self,
+        failure: &Trace<T>,
+        plan: &PlanOf<T>,
+        number: u32,
+    ) -> Result<Trace<T>, String> {
+        let mut trace = Trace::record(self.test, self.programs, plan)?;
+        // Shrinking has removed most calls that succeed.
+        if trace.property() == Some(AVAILABILITY) && failure.property() != Some(AVAILABILITY) {
+            trace.verdict = Verdict::vacuous(Skip::NotApplicable, "too few calls succeed");
+        }
+        let origin = failure.processor.if_foreign().map(|it| format!(" of a trace from {it}"));
+        Ok(Trace { from: format!("schedule {number}{}", origin.unwrap_or_default()), ..trace })
     }
 
     /// Runs the plan of `failure` under the schedules `numbers`, and passes each trace to `take` in
@@ -136,14 +131,7 @@ impl<T: Reschedule> Replayer<'_, T> {
     ) -> Result<(), String> {
         let run = |index: usize| {
             let number = numbers.start + index as u32;
-            let plan = self.schedule(failure, number)?;
-            let mut trace = Trace::record(self.test, self.programs, &plan)?;
-            // Shrinking has removed most calls that succeed.
-            if trace.property() == Some(AVAILABILITY) && failure.property() != Some(AVAILABILITY) {
-                trace.verdict = Verdict::vacuous(Skip::NotApplicable, "too few calls succeed");
-            }
-            let origin = failure.processor.if_foreign().map(|it| format!(" of a trace from {it}"));
-            Ok(Trace { from: format!("schedule {number}{}", origin.unwrap_or_default()), ..trace })
+            self.record(failure, &self.schedule(failure, number)?, number)
         };
         let mut error = None;
         in_order(self.jobs, numbers.len(), &Progress::hidden(), run, |result| match result {
@@ -167,24 +155,41 @@ impl<T: Reschedule> Replayer<'_, T> {
         if interrupted() { Err("the test is interrupted".to_owned()) } else { Ok(failure_rate) }
     }
 
-    /// Runs the plan of `saved` under its own schedule and as many others as its `failure_rate`
-    /// needs, up to the first that fails. The plan must fit the test.
-    pub fn search(
-        &self,
-        saved: &Trace<T>,
-        failure_rate: Option<FailureRate>,
-    ) -> Result<Search<T>, String> {
-        let needed = failure_rate.map_or(MEASURED, FailureRate::needed);
-        let has_site = |planned: &PlannedPreemption| planned.preemption.site.is_some();
-        let has_sites = T::movable_parts(&mut saved.plan.clone()).0.iter().any(has_site);
+    /// Runs the plan of `saved` under its own schedule and at least `needed` others, up to the first
+    /// that fails. The plan must fit the test.
+    pub fn search(&self, saved: &Trace<T>, needed: u32) -> Result<Search<T>, String> {
+        let found = self.search_once(saved, needed)?;
+        // A saved failure has been confirmed already.
+        let is_new = found.trace.property().is_some_and(|it| Some(it) != saved.property());
+        if is_new && self.test.refutes(self.programs, &found.trace)? {
+            return self.search_once(saved, needed);
+        }
+        Ok(found)
+    }
+
+    fn search_once(&self, saved: &Trace<T>, needed: u32) -> Result<Search<T>, String> {
+        let is_foreign = saved.processor.if_foreign().is_some();
+        // The plan as it is needs no coverage run.
+        if !is_foreign && saved.plan.has_sites() {
+            let trace = self.record(saved, &with_seed::<T>(&saved.plan, saved.plan.seed), 0)?;
+            if trace.property().is_some() {
+                return Ok(Search { trace, schedules: needed, has_lost_preemption: false });
+            }
+        }
+        let mut for_lost = None;
         // The rate was measured with the instructions of the trace's own processor.
-        let (least, for_lost) = match saved.processor.if_foreign() {
-            Some(_) => (if has_sites { SCHEDULES_MAX } else { MEASURED }, None),
-            None => (0, self.schedules_for_lost_points(&saved.plan)?),
+        let least = if !is_foreign {
+            for_lost = self.schedules_for_lost_points(&saved.plan)?;
+            for_lost.unwrap_or(0)
+        } else if saved.plan.has_sites() {
+            SCHEDULES_MAX
+        } else {
+            MEASURED
         };
-        let schedules = needed.max(least).max(for_lost.unwrap_or(0));
+        let schedules = needed.max(least);
         let rank = |trace: &Trace<T>| {
-            (trace.has_failed(), self.test.has_evidence(trace), aimed_faults(trace))
+            let has_evidence = self.test.missing_in_replay(trace, saved).is_none();
+            (trace.has_failed(), has_evidence, trace.plan.aims.faults.len())
         };
         let mut best: Option<Trace<T>> = None;
         self.run(saved, 0..schedules + 1, &mut |trace| {
@@ -198,7 +203,16 @@ impl<T: Reschedule> Replayer<'_, T> {
         if interrupted() && !trace.has_failed() {
             trace.verdict = Verdict::incomplete("interrupted");
         }
-        let has_lost_aim = aimed_faults(&trace) < aimed_faults(saved);
-        Ok(Search { trace, schedules, has_lost_preemption: for_lost.is_some(), has_lost_aim })
+        self.judge_replay(&mut trace, saved);
+        Ok(Search { trace, schedules, has_lost_preemption: for_lost.is_some() })
+    }
+
+    /// Gives a `replay` of the `recorded` failure its verdict, unless it fails too. It holds if it
+    /// could have shown the bug, even with fewer calls than a seed's run needs.
+    pub fn judge_replay(&self, replay: &mut Trace<T>, recorded: &Trace<T>) {
+        if !replay.has_failed() {
+            replay.verdict =
+                self.test.missing_in_replay(replay, recorded).unwrap_or(Verdict::Holds);
+        }
     }
 }

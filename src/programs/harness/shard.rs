@@ -9,18 +9,11 @@ use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::digests::Digests;
+use super::front_end::FrontEnd;
 use super::replays::Replays;
 use super::store::{self, Format};
-use super::summary::{Digests, Summarize, Summary};
-
-/// How a kind of test stores its shards.
-pub trait Divide: Summarize {
-    /// The format of a shard's file.
-    const SHARD_FORMAT: Format;
-
-    /// The values that define the test, besides its settings and the contents of its programs.
-    fn definition(&self) -> Vec<Value>;
-}
+use super::test::{Summary, Test};
 
 /// One of the parts into which the seeds of a test are divided.
 #[derive(Clone, Serialize, Deserialize)]
@@ -50,7 +43,7 @@ impl Part {
 /// The result of running one part of a test's seeds, as the shard's file stores it.
 #[derive(Serialize, Deserialize)]
 #[serde(bound = "")]
-pub struct Shard<T: Divide> {
+pub struct Shard<T: Test> {
     /// A digest of the test and of its whole range of seeds, which is equal in all shards of the
     /// test.
     job: String,
@@ -67,7 +60,7 @@ pub struct Shard<T: Divide> {
 }
 
 /// The result of all shards of a test.
-pub struct Merged<T: Divide> {
+pub struct Merged<T: Test> {
     pub summary: Summary<T>,
     /// The digests of the programs that any shard has run.
     pub digests: Digests,
@@ -76,11 +69,12 @@ pub struct Merged<T: Divide> {
     pub regressions: Replays,
 }
 
-impl<T: Divide> Shard<T> {
-    /// A shard with the `summary` of one `part` of `test`. It has no trace and no digests yet.
-    pub fn new(test: &T, part: Part, summary: Summary<T>) -> Shard<T> {
-        let mut job = test.definition();
-        job.extend([json!(test.settings()), json!(part.seeds)]);
+impl<T: Test> Shard<T> {
+    /// A shard with the `summary` of one `part` of a test. It has no trace and no digests yet.
+    /// `definition` has what defines the test, besides its settings and the contents of its programs.
+    pub fn new(definition: Vec<Value>, part: Part, summary: Summary<T>) -> Shard<T> {
+        let mut job = definition;
+        job.extend([json!(summary.settings), json!(part.seeds)]);
         let job = format!("{:016x}", digest_of(&json!(job).to_string()));
         Shard {
             job,
@@ -93,39 +87,44 @@ impl<T: Divide> Shard<T> {
     }
 
     /// Writes the shard's file into a folder, and returns its path.
-    pub fn write(&self, folder: &Path) -> Result<PathBuf, String> {
+    pub fn write(&self, format: &Format, folder: &Path) -> Result<PathBuf, String> {
         let path = folder.join(self.part.file_name());
         let mut file = serde_json::to_value(self)
             .map_err(|error| seedbed_support::output::unwritable(&path, &error))?;
-        file[T::SHARD_FORMAT.key] = json!(T::SHARD_FORMAT.version);
+        file[format.key] = json!(format.version);
         store::write(&path, &format!("{file}\n")).map(|()| path)
     }
 
-    fn read(path: &Path) -> Result<Shard<T>, String> {
-        let text = T::SHARD_FORMAT.read(path);
+    fn read(format: &Format, path: &Path) -> Result<Shard<T>, String> {
+        let text = format.read(path);
         let text = text.ok_or_else(|| "is no shard of this kind of test, or is truncated".into());
-        let shard = text.and_then(|text| T::SHARD_FORMAT.parse(&text)).and_then(|shard: Self| {
+        let shard = text.and_then(|text| format.parse(&text)).and_then(|shard: Self| {
             let validity = shard.summary.settings.validate();
+            let validity = validity.map_err(|wrong| wrong.message(FrontEnd::COMMAND_LINE));
             validity.map(|()| shard).map_err(|wrong| format!("is damaged: {wrong}"))
         });
         shard.map_err(|wrong: String| format!("{} {wrong}", path.display()))
     }
 }
 
-impl<T: Divide> Merged<T> {
+impl<T: Test> Merged<T> {
     /// Adds up the files of all shards of one test; `None` if no file is a shard of this kind.
-    pub fn read(paths: &[PathBuf]) -> Option<Result<Merged<T>, String>> {
-        let has_shard = paths.iter().any(|path| T::SHARD_FORMAT.read(path).is_some());
-        has_shard.then(|| read_all(paths).and_then(|(shards, digests)| merge(shards, digests)))
+    pub fn read(format: &Format, paths: &[PathBuf]) -> Option<Result<Merged<T>, String>> {
+        paths.iter().find_map(|path| format.read(path))?;
+        Some(read_all(format, paths).and_then(|(shards, digests)| merge(shards, digests)))
     }
 }
 
 /// Reads the shards in the order of their seeds, with the digests of all their programs. Fails
 /// unless they are all shards of one test.
-fn read_all<T: Divide>(paths: &[PathBuf]) -> Result<(Vec<Shard<T>>, Digests), String> {
+fn read_all<T: Test>(
+    format: &Format,
+    paths: &[PathBuf],
+) -> Result<(Vec<Shard<T>>, Digests), String> {
     let (mut shards, mut digests) = (Vec::<Shard<T>>::new(), Digests::new());
     for path in paths {
-        let (shard, name) = (Shard::<T>::read(path)?, path.display());
+        let shard = Shard::<T>::read(format, path)?;
+        let name = path.display();
         if shards.first().is_some_and(|it| (&it.job, it.part.of) != (&shard.job, shard.part.of)) {
             return Err(format!("{name} comes from another test than {}", paths[0].display()));
         }
@@ -145,7 +144,7 @@ fn read_all<T: Divide>(paths: &[PathBuf]) -> Result<(Vec<Shard<T>>, Digests), St
 }
 
 /// Adds up the shards, up to the first whose last seed has ended the test.
-fn merge<T: Divide>(shards: Vec<Shard<T>>, digests: Digests) -> Result<Merged<T>, String> {
+fn merge<T: Test>(shards: Vec<Shard<T>>, digests: Digests) -> Result<Merged<T>, String> {
     let regressions = shards[0].regressions.clone();
     let (mut merged, mut saved) = (None::<Summary<T>>, None);
     for Shard { part, summary, trace, .. } in shards {

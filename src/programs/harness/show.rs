@@ -6,22 +6,24 @@ use seedbed_support::label::Label;
 use seedbed_support::output::unwritable;
 use serde_json::{Value, json};
 
-use super::aim::Aims;
-use super::campaign::Campaign;
-use super::shrink::Shrink;
-use super::store::{Store, write};
-use super::summary::Summarize;
-use super::test::Trace;
+use super::store::Store;
+use super::test::{Summary, Trace};
 
-/// How a kind of test puts a run into words and into a page.
-pub trait Show: Summarize + Shrink + Store {
+/// How a kind of test puts a run, and a range of seeds, into words and into a page.
+pub trait Show: Store {
     /// How a listing identifies a node.
     type Node;
 
+    /// The noun by which messages call the system under test, such as `cluster`.
+    const NOUN: &str;
+    /// Whether a run has numbered steps, which `--from` and `--to` select.
+    const HAS_STEPS: bool = false;
     /// The usual causes of two different runs of one seed, as the end of a sentence.
     const CAUSES_OF_DIFFERENCE: &str;
     /// The note on a replay that differs from the recorded run, although no known file has changed.
     const UNEXPLAINED_DIFFERENCE: &str;
+
+    // One run.
 
     /// The node of a trace that has this name.
     fn node(&self, trace: &Trace<Self>, name: &str) -> Result<Self::Node, String>;
@@ -29,38 +31,102 @@ pub trait Show: Summarize + Shrink + Store {
     /// The first line of a report on one run.
     fn heading(&self, trace: &Trace<Self>) -> String;
 
-    /// Describes the call with the index `index` in one line, with its times and its result.
-    fn call(&self, run: &Self::Run, index: usize) -> String;
+    /// Describes the calls that contradict each other, each in one line with its times and result.
+    fn core_calls(&self, _: &Trace<Self>) -> Vec<String> {
+        Vec::new()
+    }
 
     /// The selected events of a run, line by line.
     fn listing(&self, trace: &Trace<Self>, selection: &Selection<Self::Node>) -> Vec<String>;
-
-    /// The lines that introduce the listing of the run `shown`, which violates nothing; `None` if
-    /// that run is not worth listing.
-    fn introduction(campaign: &Campaign<Self>, shown: &Trace<Self>) -> Option<Vec<String>>;
-
-    /// The aimed faults of a plan.
-    fn aims(plan: &mut Self::Plan) -> &mut Aims;
 
     /// Advice on a failure that has been shrunk.
     fn advice(&self, _: &Trace<Self>) -> Option<String> {
         None
     }
 
-    /// The HTML page of a trace.
-    fn page(&self, trace: &Trace<Self>) -> String;
+    /// Renders a trace. Fails if this kind of test has too little for that form.
+    fn export(&self, trace: &Trace<Self>, form: Form) -> Result<String, String>;
 
-    /// Whether a trace is short enough to get a page even without `--html`.
+    /// Whether a trace gets a page even without `--html`.
     fn gets_page(_: &Trace<Self>) -> bool {
         true
     }
 
     /// The history of a run in JSON lines, unless the test has none to save.
-    fn history(&self, run: &Self::Run) -> Option<String>;
+    fn history(&self, _: &Self::Run) -> Option<String> {
+        None
+    }
 
     /// The options with which `seedbed judge` checks the test's histories; `None` if no judge does.
     #[cfg(feature = "judge")]
-    fn judges(&self) -> Option<super::judges::Judges<'_>>;
+    fn judges(&self) -> Option<super::judges::Judges<'_>> {
+        None
+    }
+
+    /// The lines that list the commands of a saved trace, and say how a user allows them to run.
+    fn how_to_permit(&self) -> Vec<String>;
+
+    /// Repeats the run of a trace, and writes the core file of a `_request` into a `_folder`.
+    /// Returns the words of the command that opens that file.
+    fn write_core(
+        &self,
+        _: &Self::Programs,
+        _: &Trace<Self>,
+        _request: &str,
+        _folder: &Path,
+    ) -> Result<[PathBuf; 3], String> {
+        Err(format!("`--core` does not apply to the trace of a {}", Self::NOUN))
+    }
+
+    // A range of seeds. These functions need no test, because `merge` has only the files of shards.
+
+    /// The name with which the first line of a report, and the name of a trace's file, begin.
+    fn name(summary: &Summary<Self>) -> String;
+
+    /// The main settings, as the first line of a report lists them.
+    fn settings_line(summary: &Summary<Self>) -> String;
+
+    /// A caveat for the first line of a pass, as a clause, if this kind of test has one of its own.
+    fn reservation(_: &Summary<Self>) -> Option<String> {
+        None
+    }
+
+    /// The notes on how the test was started, which precede all other notes.
+    fn warnings(_: &Summary<Self>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The notes on what the runs leave untested.
+    fn notes(_: &Summary<Self>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The statistics as lines of text, for a report without a violation.
+    fn statistics(_: &Summary<Self>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Adds this kind's own fields to a `_report` in JSON.
+    fn add_json(_: &Summary<Self>, _report: &mut Value) {}
+
+    /// The lines that introduce the listing of the run `_shown`, which violates nothing; `None` if
+    /// that run is not worth listing.
+    fn introduction(_: &Summary<Self>, _shown: &Trace<Self>) -> Option<Vec<String>> {
+        None
+    }
+}
+
+/// A form in which a trace is exported.
+#[derive(Clone, Copy)]
+pub enum Form {
+    Html,
+    /// A diagram, in which distances stand for steps, unless it `is_scaled_by_time`.
+    Svg {
+        is_scaled_by_time: bool,
+    },
+    Text,
+    Shiviz,
+    Itf,
 }
 
 /// The part of a run that a listing shows. `N` identifies a node.
@@ -94,7 +160,7 @@ pub struct Text {
 /// Why a trace violates a property: the reasons, and the calls that contradict each other.
 pub fn explanation<T: Show>(test: &T, trace: &Trace<T>) -> Vec<String> {
     let reasons = trace.verdict.violation().into_iter().flat_map(|it| it.reasons.iter().cloned());
-    reasons.chain(trace.core().iter().map(|index| test.call(&trace.run, *index))).collect()
+    reasons.chain(test.core_calls(trace)).collect()
 }
 
 /// The paths of the files in which a trace was saved.
@@ -137,15 +203,15 @@ impl Files {
         page: Option<&Path>,
     ) -> Result<Files, String> {
         let text = test.store(programs, trace, None).map_err(|error| unwritable(path, &error))?;
-        write(path, &(text + "\n"))?;
+        T::write(path, &(text + "\n"))?;
         let [_, page_path, history_path] = Files::paths(path, page);
-        let page = (page.is_some() || T::gets_page(trace)).then_some(page_path);
+        let page = if page.is_some() || T::gets_page(trace) { Some(page_path) } else { None };
         if let Some(page) = &page {
-            write(page, &test.page(trace))?;
+            T::write(page, &test.export(trace, Form::Html)?)?;
         }
         let mut history = None;
         if let Some(text) = test.history(&trace.run) {
-            write(history.insert(history_path), &text)?;
+            T::write(history.insert(history_path), &text)?;
         }
         Ok(Files { trace: path.to_owned(), page, history })
     }

@@ -3,13 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 pub enum Topology {
     Grid,
     Line,
     Total,
-    #[cfg_attr(feature = "cli", value(alias = "tree"))]
+    #[serde(alias = "tree")]
     Tree2,
     Tree3,
     Tree4,

@@ -1,11 +1,10 @@
 //! The counts of a range of seeds. The totals of adjacent ranges add up, as those of shards do.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{AddAssign, Range};
 
 use seedbed_supervisor::disk::Uncovered;
 use seedbed_support::plural::counted;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::points::Reached;
@@ -15,12 +14,6 @@ use super::verdict::{Outcome, Skip, Verdict};
 
 /// The most paths that the note on writes outside the nodes' folders lists.
 const OUTSIDE_WRITES_MAX: usize = 8;
-
-/// The counts that only one kind of test has.
-pub trait Statistics: Default + Send + Serialize + DeserializeOwned {
-    /// Adds the counts of further seeds.
-    fn add(&mut self, next: Self);
-}
 
 /// Adds `more` to `sum` without overflow: the numbers in the file of a shard may be anything.
 pub fn add(sum: &mut u64, more: u64) {
@@ -52,7 +45,7 @@ pub struct Skipped {
 pub struct Totals<S> {
     /// The seeds that have run.
     pub seeds: Range<u64>,
-    /// The verdict that has ended the test, if one has: a violation, or *incomplete*.
+    /// The first verdict that decides the test, if there is one: a violation, or *incomplete*.
     pub ending: Option<Verdict>,
     /// The number of runs that hold or are violated.
     pub evaluated: u64,
@@ -89,7 +82,7 @@ pub struct Totals<S> {
     pub statistics: S,
 }
 
-impl<S: Statistics> Totals<S> {
+impl<S: Default + AddAssign> Totals<S> {
     /// The totals of one run, with nothing counted yet but its verdict.
     pub fn of_verdict(seed: u64, verdict: &Verdict) -> Totals<S> {
         let mut totals =
@@ -134,11 +127,11 @@ impl<S: Statistics> Totals<S> {
         self.faults.contains_key(&name_of(&kind))
     }
 
-    /// Adds the totals of the seeds that follow. The last seed of `self` must not have ended the
-    /// test.
+    /// Adds the totals of the seeds that follow.
     pub fn add(&mut self, next: Totals<S>) {
-        (self.seeds.end, self.ending, self.difference) =
-            (next.seeds.end, next.ending, next.difference);
+        self.seeds.end = next.seeds.end;
+        self.ending = self.ending.take().or(next.ending);
+        self.difference = next.difference;
         self.listed_seeds.iter_mut().for_each(|seeds| seeds.extend(next.seeds.clone()));
         self.add_outside_writes(next.outside_writes);
         for (kind, skipped) in next.skips {
@@ -160,7 +153,7 @@ impl<S: Statistics> Totals<S> {
         add(&mut self.evaluated, next.evaluated);
         add(&mut self.microseconds, next.microseconds);
         self.digest = self.digest.wrapping_add(next.digest);
-        self.statistics.add(next.statistics);
+        self.statistics += next.statistics;
     }
 
     pub fn add_outside_writes(&mut self, paths: impl IntoIterator<Item = String>) {

@@ -6,7 +6,8 @@ use std::io;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::front_end::Setting;
+use super::front_end::FrontEnd;
+use super::options::table;
 use super::settings::Settings;
 
 /// The property that no node exits by itself.
@@ -104,6 +105,10 @@ pub enum Skip {
     FaultNeverHappens,
     /// An assertion that the test requires is never reached, or its condition is never true.
     AssertionNeverHolds,
+    /// The test has threads, but none has been preempted where it should have been.
+    NoPreemption,
+    /// The process has exited with 0, but its harness has not run the test to its end.
+    TestDoesNotEnd,
 }
 
 impl Display for Skip {
@@ -119,6 +124,8 @@ impl Display for Skip {
             Skip::TypeNeverSucceeds => "a type of request never succeeds",
             Skip::FaultNeverHappens => "a fault never happens",
             Skip::AssertionNeverHolds => "a required assertion never holds",
+            Skip::NoPreemption => "no thread is preempted",
+            Skip::TestDoesNotEnd => "the test does not run to its end",
         })
     }
 }
@@ -154,6 +161,15 @@ impl Verdict {
         if let Verdict::Violated(violation) = self { Some(violation) } else { None }
     }
 
+    pub fn word(&self) -> &'static str {
+        match self {
+            Verdict::Holds => "holds",
+            Verdict::Violated(_) => "violated",
+            Verdict::Vacuous { .. } => "vacuous",
+            Verdict::Incomplete { .. } => "incomplete",
+        }
+    }
+
     /// The exit status of a test with this verdict.
     pub fn status(&self) -> u8 {
         match self {
@@ -180,28 +196,34 @@ impl Verdict {
 
     /// The fields `verdict`, `reason`, `kind` and `violation` of a report in JSON.
     pub fn json(&self) -> Value {
-        let (word, reason, kind) = match self {
-            Verdict::Holds => ("holds", None, None),
-            Verdict::Violated(_) => ("violated", None, None),
-            Verdict::Vacuous { reason, kind } => ("vacuous", Some(reason), Some(kind)),
-            Verdict::Incomplete { reason } => ("incomplete", Some(reason), None),
+        let (reason, kind) = match self {
+            Verdict::Holds | Verdict::Violated(_) => (None, None),
+            Verdict::Vacuous { reason, kind } => (Some(reason), Some(kind)),
+            Verdict::Incomplete { reason } => (Some(reason), None),
         };
         let violation = self.violation().map(|violation| {
             json!({ "property": violation.property, "reason": violation.reasons.join(" ") })
         });
-        json!({ "verdict": word, "reason": reason, "kind": kind, "violation": violation })
+        json!({ "verdict": self.word(), "reason": reason, "kind": kind, "violation": violation })
     }
 }
 
 /// The violation of [`AVAILABILITY`], if fewer outcomes are `Ok` than `settings` require.
 /// `noun` is the plural by which the message names the calls.
-pub fn unavailability(outcomes: &[Outcome], settings: &Settings, noun: &str) -> Option<Violation> {
-    let (required, name) = (settings.availability, settings.front_end.name(Setting::Availability));
+pub fn unavailability(
+    outcomes: &[Outcome],
+    settings: &Settings,
+    noun: &str,
+    front_end: FrontEnd,
+) -> Option<Violation> {
+    let required = settings.availability;
     let first = outcomes.iter().position(|outcome| *outcome != Outcome::Ok)?;
     let succeeded = outcomes.iter().filter(|outcome| **outcome == Outcome::Ok).count();
     let all = outcomes.len();
-    (succeeded as f64 / (all as f64) < required).then(|| {
-        let reason = format!("{succeeded} of {all} {noun} succeed, but `{name}` is {required}.");
-        Violation::new(AVAILABILITY, reason, Some(first))
-    })
+    if succeeded as f64 / (all as f64) >= required {
+        return None;
+    }
+    let name = table::AVAILABILITY.spelling(front_end);
+    let reason = format!("{succeeded} of {all} {noun} succeed, but `{name}` is {required}.");
+    Some(Violation::new(AVAILABILITY, reason, Some(first)))
 }

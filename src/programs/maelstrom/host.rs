@@ -151,7 +151,7 @@ impl<'a> Host<'a> {
         launch.rules = behaviours.supervisor;
         (launch.memory_max, launch.cpu_max) =
             (self.test.limits.memory_max, self.test.limits.of_step(true));
-        if let Some(interleaving) = &plan.interleaving
+        if let Some(interleaving) = &plan.extra.interleaving
             && self.is_supervised()
         {
             launch.processors = interleaving.processors[node];

@@ -47,12 +47,12 @@
 //! | module | contents |
 //! |---|---|
 //! | `revision`, `message`, `services` | Maelstrom's protocol and its services |
-//! | `workload`, `interleaving`, `plan` | what a seed draws |
+//! | `workload`, `interleaving`, `plan`, `stored_plan` | what a seed draws |
 //! | `program`, `runtimes`, `host` | the command, and its processes in virtual or real time |
 //! | `run`, `network`, `simulation` | the record of a run, and the event loop that makes it |
 //! | `history`, `skip`, `findings`, `verdict` | what a run shows |
 //! | `statistics`, `summary` | what a range of seeds shows |
-//! | `trace`, `shrink`, `show`, `regressions` | counterexamples, and how they are shown |
+//! | `shrink`, `regressions`, `trace`, `show` | counterexamples, and how they are shown |
 
 mod findings;
 mod history;
@@ -72,24 +72,48 @@ mod shrink;
 mod simulation;
 mod skip;
 mod statistics;
+mod stored_plan;
 mod summary;
 mod trace;
 mod verdict;
 mod workload;
 
+use seedbed_supervisor::Preemption;
+use serde_json::{Value, json};
+
+use crate::harness::failure_rate::MEASURED;
+use crate::harness::front_end::FrontEnd;
 use crate::harness::limits::Limits;
+use crate::harness::nemesis::Fault;
 use crate::harness::preemptions::PreemptionPoints;
 use crate::harness::settings::{Nemesis, Settings};
+use crate::harness::size::{Cost, Effort, GAP_MIN, Measure, OwnPass, Size, Unshrunk};
+use crate::harness::store::Format;
 use crate::harness::test::{self, Execution};
-use crate::harness::verdict::{Stop, Verdict};
+use crate::harness::totals::Totals;
+use crate::harness::verdict::{Skip, Stop, Verdict};
 pub use host::Mode;
-use plan::Plan;
+use interleaving::Interleaving;
+use plan::{Extra, Plan};
 use program::Program;
 use revision::Revision;
 use run::Run;
+use statistics::Statistics;
+use stored_plan::StoredPlan;
+use summary::Subject;
+use workload::Operation;
 
 /// A judged run of a program, with its plan.
 pub type Trace = test::Trace<Test>;
+
+/// The totals of a program's seeds.
+pub type Summary = test::Summary<Test>;
+
+/// The subfolder of the regression traces that has those of programs.
+pub const SUBFOLDER: &str = "programs";
+
+/// The format of a shard's file.
+pub const SHARD_FORMAT: Format = Format { key: "program_shard_version", version: 1 };
 
 /// The test of a program: its command, and how it is run.
 #[derive(Clone)]
@@ -112,14 +136,24 @@ impl Test {
         limits: Limits,
         mode: Mode,
     ) -> Result<Test, String> {
-        settings.validate()?;
+        settings.validate().map_err(|wrong| wrong.message(FrontEnd::COMMAND_LINE))?;
         settings.node_names.validate()?;
         if settings.nemesis.contains(&Nemesis::Command) {
             return Err("`--faults command` needs a cluster file with a `[[fault]]`".to_owned());
         } else if let Some(kind) = settings.nemesis.iter().find(|kind| kind.needs_packets()) {
-            return Err(format!("{} needs a cluster file", kind.request(settings.front_end)));
+            return Err(format!("{} needs a cluster file", kind.request(FrontEnd::COMMAND_LINE)));
         }
         Ok(Test { command, settings, limits, mode, is_fallback: false, revision: Revision::LATEST })
+    }
+
+    /// What defines the test for its shards, besides its settings and the contents of its program.
+    pub fn definition(&self) -> Vec<Value> {
+        let mut values = vec![json!(self.command), json!(self.mode), json!(self.limits.memory_max)];
+        values.extend(self.limits.stored_cpu_max().map(|limit| json!(limit)));
+        if self.is_fallback {
+            values.push(json!({ "is_fallback": true }));
+        }
+        values
     }
 
     /// The preemption points of `seed`; `None` if that seed preempts threads only before writes.
@@ -143,9 +177,22 @@ impl Test {
 }
 
 impl test::Test for Test {
-    type Plan = Plan;
+    type Request = Operation;
+    type Fault = Fault;
+    type Extra = Extra;
+    type StoredPlan = StoredPlan;
     type Run = Run;
     type Programs = Program;
+    type Subject = Subject;
+    type Statistics = Statistics;
+
+    const EFFORT: Effort = Effort {
+        gap_min: 10 * GAP_MIN,
+        quarters_max: 3,
+        tries_further_seeds: true,
+        replay_schedules: MEASURED,
+    };
+    const NONDETERMINISTIC: &str = "the program is nondeterministic";
 
     fn settings(&self) -> &Settings {
         &self.settings
@@ -159,14 +206,14 @@ impl test::Test for Test {
         Program::find(&self.command)
     }
 
-    fn plan(&self, program: &Program, seed: u64) -> Result<Plan, String> {
+    fn run_seed(&self, program: &Program, seed: u64) -> Result<Trace, String> {
         let none = PreemptionPoints::default();
         let points = self.preemption_points(program, seed)?.unwrap_or(&none);
         let mut plan = Plan::of_seed(&self.settings, seed, points);
         if self.is_deterministic() {
             plan.add_aims(&self.settings);
         }
-        Ok(plan)
+        Trace::record(self, program, &plan)
     }
 
     fn is_valid(&self, plan: &Plan) -> bool {
@@ -181,11 +228,81 @@ impl test::Test for Test {
         verdict::of(&self.settings, run, stop)
     }
 
-    fn add_stacks(&self, program: &Program, trace: &mut Trace) {
+    fn add_stacks(&self, program: &Program, trace: &mut Trace) -> bool {
         trace.run.stacks = self.take_stacks(program, trace).unwrap_or_default();
+        true
     }
 
     fn difference(&self, first: &Run, second: &Run) -> Option<Vec<String>> {
         show::listing::difference(first, second)
+    }
+
+    fn preemptions(run: &Run) -> Vec<Preemption> {
+        run.preemptions().cloned().collect()
+    }
+
+    fn subject(&self, program: &Program) -> Subject {
+        summary::subject(self, program)
+    }
+
+    fn totals(&self, program: &Program, trace: &Trace) -> Totals<Statistics> {
+        summary::totals(self, program, trace)
+    }
+
+    fn missing_evidence(summary: &Summary) -> Option<Verdict> {
+        summary::missing_evidence(summary)
+    }
+
+    /// The cut counts the steps of the recorded run.
+    fn forget_run(plan: &mut Plan) -> bool {
+        plan.extra.cut.take().is_some()
+    }
+
+    /// The plan of an earlier revision gets the parts that the latest one has added.
+    fn reschedule(Plan { seed, extra, .. }: &mut Plan) {
+        extra.is_strict = true;
+        extra.interleaving.get_or_insert_with(|| Interleaving::of_seed(*seed, extra.nodes));
+    }
+
+    fn points_for<'a>(
+        &self,
+        program: &'a Program,
+        _: &Plan,
+        _: usize,
+    ) -> Result<Option<&'a PreemptionPoints>, String> {
+        self.covered(program).map(Some)
+    }
+
+    fn missing_in_replay(&self, replay: &Trace, _: &Trace) -> Option<Verdict> {
+        if self.has_evidence(replay) {
+            return None;
+        }
+        Some(Verdict::vacuous(Skip::NoRequestSucceeds, "its calls no longer succeed"))
+    }
+
+    fn size(trace: &Trace) -> Size {
+        shrink::size(trace)
+    }
+
+    fn cost(trace: &Trace) -> Cost {
+        shrink::cost(trace)
+    }
+
+    fn is_better(candidate: &Trace, best: &Trace) -> bool {
+        shrink::is_better(candidate, best)
+    }
+
+    fn candidates(&self, pass: OwnPass, best: &Trace) -> Vec<Plan> {
+        shrink::candidates(pass, best)
+    }
+
+    fn finish_shrinking(&self, program: &Program, best: &mut Trace, old: &Unshrunk) {
+        shrink::cut_to_causal_past(self, program, best);
+        let steps = old.size[&Measure::Steps];
+        best.from = if best.run.steps.len() > steps {
+            format!("{}; with a shrunk plan", old.from)
+        } else {
+            format!("{}; shrunk from {steps} steps", old.from)
+        };
     }
 }

@@ -67,6 +67,6 @@ impl<'a> Network<'a> {
         let (Address::Node(from), Address::Node(to)) = (message.src, message.dest) else {
             return false;
         };
-        faults.iter().any(|fault| fault.blocks(self.plan.nodes, from, to))
+        faults.iter().any(|fault| fault.blocks(self.plan.extra.nodes, from, to))
     }
 }

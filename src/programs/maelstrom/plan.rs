@@ -1,19 +1,17 @@
 //! The plan of a run: all that the run depends on, besides the settings and the program.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use seedbed_supervisor::Site;
-use seedbed_support::small::by_insertion;
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 use crate::harness::aim::{Aims, Scope};
+use crate::harness::front_end::FrontEnd;
 use crate::harness::long_faults;
 use crate::harness::nemesis::{self, Fault};
-use crate::harness::plan::{self, Period, PlannedFault};
+use crate::harness::period::PlannedFault;
+use crate::harness::plan;
 use crate::harness::points::Pattern;
 use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints, SHORT_DELAY};
 use crate::harness::random::Random;
-use crate::harness::settings::{CLIENTS_MAX, NODES_MAX, SECONDS_MAX, Settings};
+use crate::harness::settings::{CLIENTS_MAX, NODES_MAX, Nemesis, SECONDS_MAX, Settings};
 use crate::harness::time::{self, MILLISECOND, NANOSECONDS, Time};
 use crate::maelstrom::interleaving::Interleaving;
 use crate::maelstrom::message::Address;
@@ -28,59 +26,33 @@ const BURST_ONE_IN: u64 = 12;
 /// The most calls in one burst.
 const BURST_MAX: usize = 4;
 
-/// A call that a plan schedules.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PlannedCall {
-    pub time: Time,
-    /// The client that makes the call. Unless the plan pins clients, an idle one may stand in for
-    /// it.
-    pub client: usize,
-    pub operation: Operation,
-}
+pub type PlannedCall = plan::PlannedCall<Operation>;
 
-/// The plan of a program's run. Its times count from the beginning of the load, which is just after
-/// all nodes have been set up.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Plan {
-    /// The seed of the latencies, the services' choices, and the programs' schedules and random
-    /// bytes.
-    pub seed: u64,
+/// The plan of a program's run. Its load begins just after all nodes have been set up.
+pub type Plan = plan::Plan<Operation, Fault, Extra>;
+
+/// The parts that only the plan of a program has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Extra {
     /// The number of nodes.
     pub nodes: usize,
     /// For each node, the nanoseconds from the start of the run to its first boot. A trace of
     /// version 1 has none, and all its nodes boot at 0.
-    #[serde(default)]
     pub boots: Vec<u64>,
     /// Whether the plan is of a later revision than the first. This marks the revision of a file
     /// before version 6, and is part of the digest in the name of a kept trace.
-    #[serde(default)]
     pub is_strict: bool,
     /// For each client, the node that it talks to.
-    #[serde(rename = "homes")]
     pub client_nodes: Vec<usize>,
-    /// The length of the load: no planned call or fault is later.
-    pub duration: Time,
-    pub calls: Vec<PlannedCall>,
-    /// Whether a call waits while its client is busy. Otherwise the next idle client makes the
-    /// call, and the call is left out if no client is idle.
-    pub pins_clients: bool,
-    pub faults: Vec<PlannedFault<Fault>>,
-    #[serde(default, skip_serializing_if = "Aims::is_off")]
-    pub aims: Aims,
     /// How the threads of the nodes interleave. A plan of the first revision has none.
-    #[serde(default)]
     pub interleaving: Option<Interleaving>,
-    #[serde(default)]
-    pub preemptions: Vec<PlannedPreemption>,
-    /// An instruction of each loop in which a time slice ends without a system call.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub busy_loops: Vec<Site>,
     /// The number of steps after which each node and service stops, if the run is cut; one that is
     /// not listed takes no step. Shrinking cuts off the steps on which a violation does not depend.
     pub cut: Option<BTreeMap<Address, usize>>,
 }
 
 impl Plan {
+    /// The plan of a seed, without the faults that are aimed at points.
     pub fn of_seed(settings: &Settings, seed: u64, points: &PreemptionPoints) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
         let mut faults = nemesis::faults(settings, seed, duration);
@@ -92,28 +64,27 @@ impl Plan {
         let mut time = 0;
         while settings.rate > 0.0 && time < duration {
             let client = random.index(settings.clients());
-            calls.push(PlannedCall { time, client, operation: generator.operation() });
+            calls.push(PlannedCall { time, client, request: generator.operation() });
             let gap = random.below(time::from_seconds(2.0 / settings.rate));
             time = long_faults::next_call(&inserted, time, gap);
         }
         let mut random = Random::new(seed, "boots");
-        let mut plan = Plan {
-            seed,
-            nodes: settings.node_count,
-            boots: (0..settings.node_count).map(|_| random.below(BOOT_SPAN)).collect(),
+        let nodes = settings.node_count;
+        let extra = Extra {
+            nodes,
+            boots: (0..nodes).map(|_| random.below(BOOT_SPAN)).collect(),
             is_strict: true,
-            client_nodes: (0..settings.clients())
-                .map(|client| client % settings.node_count)
-                .collect(),
+            client_nodes: (0..settings.clients()).map(|client| client % nodes).collect(),
+            interleaving: Some(Interleaving::of_seed(seed, nodes)),
+            cut: None,
+        };
+        let mut plan = Plan {
             duration,
             calls,
-            pins_clients: false,
             faults,
             aims: Aims { inserted, ..Aims::default() },
-            interleaving: Some(Interleaving::of_seed(seed, settings.node_count)),
-            preemptions: Vec::new(),
             busy_loops: points.busy_loops.clone(),
-            cut: None,
+            ..Plan::empty(seed, extra)
         };
         plan.add_bursts(points);
         plan
@@ -124,7 +95,7 @@ impl Plan {
     fn add_bursts(&mut self, points: &PreemptionPoints) {
         let random = &mut Random::new(self.seed, "bursts");
         let of_strategies = &mut Random::new(self.seed, "strategies");
-        let mut calm_since = vec![0; self.nodes];
+        let mut calm_since = vec![0; self.extra.nodes];
         let mut first = 0;
         while let Some(&PlannedCall { time, client, .. }) = self.calls.get(first) {
             if !random.one_in(BURST_ONE_IN) {
@@ -132,9 +103,9 @@ impl Plan {
                 continue;
             }
             // The other clients of the same node, or else those of the other nodes.
-            let in_turn = (client..self.client_nodes.len()).chain(0..client);
+            let in_turn = (client..self.extra.client_nodes.len()).chain(0..client);
             let is_neighbour =
-                |other: &usize| self.client_nodes[*other] == self.client_nodes[client];
+                |other: &usize| self.extra.client_nodes[*other] == self.extra.client_nodes[client];
             let mut clients = Vec::from_iter(in_turn.clone().filter(is_neighbour).take(BURST_MAX));
             if clients.len() == 1 {
                 clients = in_turn.take(BURST_MAX).collect();
@@ -145,9 +116,9 @@ impl Plan {
                 // Another node may get the messages of these calls, or do their work.
                 let is_elsewhere = random.one_in(4);
                 let node = if is_elsewhere {
-                    random.index(self.nodes)
+                    random.index(self.extra.nodes)
                 } else {
-                    self.client_nodes[*client]
+                    self.extra.client_nodes[*client]
                 };
                 let preemption = points.draw_by_kind(random, time - calm_since[node]);
                 if Time::from(preemption.delay) > SHORT_DELAY {
@@ -155,7 +126,8 @@ impl Plan {
                 }
                 self.preemptions.push(PlannedPreemption { time, node, preemption });
             }
-            let (node, aimed) = (self.client_nodes[client], points.draw_for_call(of_strategies));
+            let (node, aimed) =
+                (self.extra.client_nodes[client], points.draw_for_call(of_strategies));
             self.preemptions.extend(aimed.into_iter().map(|preemption| PlannedPreemption {
                 time,
                 node,
@@ -170,7 +142,13 @@ impl Plan {
         let kind = |fault: &Fault| fault.kind(false);
         let (spared, faults) = (self.scope(settings).spared, &mut self.faults);
         self.aims.source =
-            Aims::of_seed(settings, (self.seed, self.nodes, &spared), faults, kind).source;
+            Aims::of_seed(settings, (self.seed, self.extra.nodes, &spared), faults, kind).source;
+    }
+
+    /// The kind of each random fault, and of each listed fault at a point.
+    pub fn kinds_of_faults(&self) -> impl Iterator<Item = Nemesis> {
+        let random = self.faults.iter().map(|planned| planned.fault.kind(planned.end.is_none()));
+        random.chain(self.aims.faults.iter().map(|fault| fault.effect.kind()))
     }
 
     /// What the aimed faults of this plan depend on.
@@ -179,8 +157,8 @@ impl Plan {
         Scope {
             settings: settings.clone(),
             seed: self.seed,
-            nodes: (0..self.nodes).collect(),
-            spared: Pattern::parse_all(&settings.spared_points, settings.front_end)
+            nodes: (0..self.extra.nodes).collect(),
+            spared: Pattern::parse_all(&settings.spared_points, FrontEnd::COMMAND_LINE)
                 .unwrap_or_default(),
             duration: self.duration,
             call_times: self.calls.iter().map(|call| call.time).collect(),
@@ -194,21 +172,21 @@ impl Plan {
 
     /// When a node first boots.
     pub fn boot_time(&self, node: usize) -> Time {
-        self.boots.get(node).map_or(0, |boot| boot / NANOSECONDS)
+        self.extra.boots.get(node).map_or(0, |boot| boot / NANOSECONDS)
     }
 
     /// The time `now` in nanoseconds, as `node` sees it. The digits below a microsecond are those
     /// of the node's boot time.
     pub fn nanoseconds(&self, node: usize, now: Time) -> u64 {
-        now * NANOSECONDS + self.boots.get(node).map_or(0, |boot| boot % NANOSECONDS)
+        now * NANOSECONDS + self.extra.boots.get(node).map_or(0, |boot| boot % NANOSECONDS)
     }
 
     /// Whether `address` exists in a run of this plan. After the workload's clients come the
     /// clients that send `init`, one for each node.
     pub fn has(&self, address: Address) -> bool {
         match address {
-            Address::Node(node) => node < self.nodes,
-            Address::Client(client) => client < self.client_nodes.len() + self.nodes,
+            Address::Node(node) => node < self.extra.nodes,
+            Address::Client(client) => client < self.extra.client_nodes.len() + self.extra.nodes,
             Address::Service(_) => true,
         }
     }
@@ -216,53 +194,27 @@ impl Plan {
     /// Whether a plan from a file can be executed.
     pub fn is_valid(&self) -> bool {
         let is_valid_call = |call: &PlannedCall| {
-            call.client < self.client_nodes.len()
+            call.client < self.extra.client_nodes.len()
                 && call.time <= self.duration
-                && !matches!(&call.operation, Operation::Request(body) if !body.is_object())
+                && !matches!(&call.request, Operation::Request(body) if !body.is_object())
         };
         let is_valid_fault = |planned: &PlannedFault<Fault>| {
-            planned.fault.node() < Some(self.nodes)
+            planned.fault.node() < Some(self.extra.nodes)
                 && (planned.begin..=self.duration).contains(&planned.end.unwrap_or(0))
         };
-        (1..=NODES_MAX).contains(&self.nodes)
-            && (1..=CLIENTS_MAX).contains(&self.client_nodes.len())
+        (1..=NODES_MAX).contains(&self.extra.nodes)
+            && (1..=CLIENTS_MAX).contains(&self.extra.client_nodes.len())
             && self.duration <= time::from_seconds(SECONDS_MAX) + long_faults::LENGTHS.end()
-            && [0, self.nodes].contains(&self.boots.len())
-            && self.boots.iter().all(|boot| *boot < BOOT_SPAN)
-            && self.client_nodes.iter().all(|client_node| *client_node < self.nodes)
+            && [0, self.extra.nodes].contains(&self.extra.boots.len())
+            && self.extra.boots.iter().all(|boot| *boot < BOOT_SPAN)
+            && self.extra.client_nodes.iter().all(|client_node| *client_node < self.extra.nodes)
             && self.calls.iter().all(is_valid_call)
             && self.faults.iter().all(is_valid_fault)
-            && self.aims.is_valid(self.nodes, self.duration)
-            && self.interleaving.as_ref().is_none_or(|it| it.is_valid(self.nodes))
-            && self.preemptions.iter().all(|it| it.node < self.nodes && it.time <= self.duration)
-    }
-}
-
-impl plan::Plan for Plan {
-    fn seed(&self) -> u64 {
-        self.seed
-    }
-
-    fn times(&self) -> BTreeSet<Time> {
-        let mut times: BTreeSet<_> = by_insertion([0, self.duration]);
-        times.extend(self.calls.iter().map(|call| call.time));
-        times.extend(self.aims.times());
-        times.extend(self.preemptions.iter().map(|preemption| preemption.time));
-        times.extend(self.faults.iter().flat_map(PlannedFault::times));
-        times
-    }
-
-    fn remove_time(&mut self, period: &Period) {
-        period.remove_from_events(&mut self.calls, |call| &mut call.time);
-        period.remove_from_events(&mut self.preemptions, |preemption| &mut preemption.time);
-        period.remove_from_faults(&mut self.faults);
-        self.aims.remove_time(period);
-        self.duration = period.moved(self.duration);
-    }
-
-    /// A copy of the plan without its cut, which counts the steps of the recorded run; `None` if
-    /// the plan has no cut.
-    fn for_another_run(&self) -> Option<Plan> {
-        self.cut.is_some().then(|| Plan { cut: None, ..self.clone() })
+            && self.aims.is_valid(self.extra.nodes, self.duration)
+            && self.extra.interleaving.as_ref().is_none_or(|it| it.is_valid(self.extra.nodes))
+            && self
+                .preemptions
+                .iter()
+                .all(|it| it.node < self.extra.nodes && it.time <= self.duration)
     }
 }

@@ -7,9 +7,9 @@ use std::sync::OnceLock;
 use seedbed_supervisor::Launch;
 use sha2::{Digest, Sha256};
 
+use crate::harness::digests::{Digests, digest_of_file};
 use crate::harness::executable::refuse_foreign;
 use crate::harness::preemptions::PreemptionPoints;
-use crate::harness::summary::{Digests, digest_of_file};
 
 /// The environment variables that programs inherit, because interpreters find their files by them.
 /// Any other variable would make a run depend on the shell from which it was started.

@@ -230,13 +230,13 @@ impl Run {
                     | Event::Timeout { call } => call < self.calls.len(),
                     Event::Deliver(id) => id.step < index && exists(id),
                     Event::FaultBegins(fault) | Event::FaultEnds(fault) => {
-                        fault.node() < Some(plan.nodes)
+                        fault.node() < Some(plan.extra.nodes)
                     }
                     _ => true,
                 }
         };
         let is_valid_call = |call: &Call| {
-            call.client < plan.client_nodes.len()
+            call.client < plan.extra.client_nodes.len()
                 && (call.invoked..self.steps.len()).contains(&call.last_step())
                 && call.end.and_then(|end| end.response).is_none_or(exists)
         };

@@ -210,7 +210,7 @@ impl Test {
         plan: &'a Plan,
         tracer: Option<&'a Tracer>,
     ) -> Result<Simulation<'a>, String> {
-        let mut host = Host::new(self, program, tracer, plan.nodes)
+        let mut host = Host::new(self, program, tracer, plan.extra.nodes)
             .map_err(|error| format!("the nodes' folders can't be created: {error}"))?;
         if self.settings.loses_writes() {
             host.prepare_disks();
@@ -223,8 +223,8 @@ impl Test {
             host,
             network: Network::new(&self.settings, plan),
             services: Services::new(plan.seed, behaviours),
-            nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
-            clients: plan.client_nodes.iter().map(|_| Client::default()).collect(),
+            nodes: (0..plan.extra.nodes).map(|_| Node::default()).collect(),
+            clients: plan.extra.client_nodes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
             aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings))
                 .with_linux_errors(behaviours.has_linux_disk_errors),
@@ -238,7 +238,7 @@ impl Test {
             log_ends: Offsets::new(),
             steps_taken: SmallMap::new(),
             recorded_bytes: 0,
-            run: Run { names: self.settings.node_names.first(plan.nodes), ..Run::default() },
+            run: Run { names: self.settings.node_names.first(plan.extra.nodes), ..Run::default() },
             made: Vec::new(),
             work: 0,
         })
@@ -250,7 +250,7 @@ impl Simulation<'_> {
         for skew in self.plan.faults.iter().filter(|planned| planned.end.is_none()) {
             self.begin_fault(skew.fault)?;
         }
-        for node in 0..self.plan.nodes {
+        for node in 0..self.plan.extra.nodes {
             self.queue.schedule(self.plan.boot_time(node), Pending::Boot { node });
         }
         Ok(())
@@ -327,7 +327,7 @@ impl Simulation<'_> {
             Phase::Probing if !self.awaits_answers() => return false,
             _ => {}
         }
-        self.plan.cut.as_ref().is_none_or(|cut| !cut.keys().all(|at| self.is_cut_off(*at)))
+        self.plan.extra.cut.as_ref().is_none_or(|cut| !cut.keys().all(|at| self.is_cut_off(*at)))
     }
 
     fn begin_load(&mut self) {
@@ -382,7 +382,7 @@ impl Simulation<'_> {
 
     /// Whether a node or a service has taken all the steps that the plan's cut allows.
     fn is_cut_off(&self, at: Address) -> bool {
-        self.plan.cut.as_ref().is_some_and(|cut| self.steps_taken.get(&at) >= cut.get(&at))
+        self.plan.extra.cut.as_ref().is_some_and(|cut| self.steps_taken.get(&at) >= cut.get(&at))
     }
 
     fn in_current_step(&self, node: usize, description: &str) -> String {

@@ -1,6 +1,7 @@
 //! What a program's runs cost and achieve: latencies, messages, and preemptions.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::AddAssign;
 
 use seedbed_supervisor::Switch;
 use seedbed_supervisor::disk::PowerLoss;
@@ -14,7 +15,7 @@ use super::workload::response::kind;
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::Workload;
 use crate::harness::time::{self, MILLISECOND, Time};
-use crate::harness::totals::{self, Outcomes, Totals, add};
+use crate::harness::totals::{Outcomes, Totals, add};
 use crate::harness::verdict::Outcome;
 
 /// A number of power losses, and what they have done together to unsynced operations.
@@ -114,8 +115,8 @@ pub struct Statistics {
     steps: u64,
 }
 
-impl totals::Statistics for Statistics {
-    fn add(&mut self, next: Statistics) {
+impl AddAssign for Statistics {
+    fn add_assign(&mut self, next: Statistics) {
         add(&mut self.begun_faults, next.begun_faults);
         add(&mut self.partitions, next.partitions);
         add(&mut self.preemptions, next.preemptions);
@@ -123,7 +124,7 @@ impl totals::Statistics for Statistics {
         add(&mut self.steps, next.steps);
         self.power_losses.add(next.power_losses);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
-        self.has_spins |= next.has_spins;
+        self.has_spins = self.has_spins || next.has_spins;
         self.preemption_points = self.preemption_points.max(next.preemption_points);
         self.latencies.add_all(next.latencies);
         self.stable_latencies.add_all(next.stable_latencies);

@@ -9,25 +9,26 @@ use super::plan::Plan;
 use super::program::Program;
 use super::revision::{Markers, Revision};
 use super::run::Run;
-use super::workload::response::kind;
+use super::stored_plan::StoredPlan;
 use super::{Test, Trace};
+use crate::harness::digests::Digests;
 use crate::harness::failure_rate::FailureRate;
+use crate::harness::incompatibility::Incompatibility;
 use crate::harness::limits::Limits;
 use crate::harness::local_paths::without_local_paths;
-use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
 use crate::harness::processor::Processor;
-use crate::harness::settings::{RulesMarker, Settings};
-use crate::harness::store::{Format, Saved, Store};
-use crate::harness::verdict::{Outcome, Verdict};
+use crate::harness::settings::{RulesMarker, Settings, name_of};
+use crate::harness::store::{self, Format, Saved, Store};
+use crate::harness::verdict::Verdict;
 
-/// The contents of a trace's file. The plan `P` and the run `R` are borrowed to be written.
+/// The contents of a trace's file. The run `R` is borrowed to be written.
 ///
 /// Version 2 adds the boot times and names of nodes, and probes. Version 3 adds how threads
 /// interleave, version 4 the supervisor's revision, and version 5 the model of the disk. Version 6
 /// has the name of the revision in place of these two. A version does not give the rules of the
 /// run: a shrunk trace has the latest version, and the rules of its original.
 #[derive(Serialize, Deserialize)]
-pub struct File<P, R> {
+pub struct File<R> {
     /// The version of the file's format.
     program_trace_version: u32,
     /// For a regression trace, under how many other schedules it has failed when it was kept.
@@ -56,22 +57,22 @@ pub struct File<P, R> {
     processor: Processor,
     verdict: Verdict,
     settings: Settings,
-    plan: P,
+    plan: StoredPlan,
     run: R,
 }
 
-impl File<Plan, Run> {
+impl File<Run> {
     /// The revision under which the run was recorded. Fails if the file's markers are damaged.
-    fn revision(&self) -> Result<Revision, String> {
+    fn revision(&self, plan: &Plan) -> Result<Revision, String> {
         if let Some(revision) = self.revision {
             return Ok(revision);
         }
         // Another schedule of a plan of the first revision is strict and has an interleaving, but
         // its settings still lack their marker.
         let is_rescheduled =
-            self.settings.rules == RulesMarker::Lenient && self.plan.interleaving.is_some();
+            self.settings.rules == RulesMarker::Lenient && plan.extra.interleaving.is_some();
         Revision::of_markers(Markers {
-            is_first: !self.plan.is_strict || is_rescheduled,
+            is_first: !plan.extra.is_strict || is_rescheduled,
             supervisor_revision: self.supervisor_revision,
             has_writeback: self.has_writeback,
         })
@@ -81,7 +82,7 @@ impl File<Plan, Run> {
 impl Store for Test {
     const FORMAT: Format = Format { key: "program_trace_version", version: 6 };
 
-    type File = File<Plan, Run>;
+    type File = File<Run>;
     /// The digest of the program.
     type Build = String;
 
@@ -106,23 +107,22 @@ impl Store for Test {
             processor: trace.processor,
             verdict: trace.verdict.clone(),
             settings: self.settings.clone(),
-            plan: &trace.plan,
+            plan: trace.stored_plan(),
             run: &trace.run,
         })?;
         Ok(without_local_paths(&json, &std::env::current_dir().unwrap_or_default()))
     }
 
     fn load(file: Self::File) -> Result<Saved<Test>, String> {
-        let revision = file.revision()?;
+        let plan = Plan::from(file.plan.clone());
+        let revision = file.revision(&plan)?;
         let limits = Limits::stored(file.memory_max, file.cpu_max);
-        let File {
-            command, digest, mode, from, verdict, settings, plan, run, failure_rate, ..
-        } = file;
+        let File { command, digest, mode, from, verdict, settings, run, failure_rate, .. } = file;
         let test = Test { revision, ..Test::new(command, settings, limits, mode)? };
         let trace = Trace { processor: file.processor, ..Trace::stored(from, verdict, plan, run) };
         let is_valid = trace.plan.is_valid()
             && trace.run.is_valid(&trace.plan)
-            && trace.run.names == test.settings.node_names.first(trace.plan.nodes)
+            && trace.run.names == test.settings.node_names.first(trace.plan.extra.nodes)
             && trace.core().iter().all(|call| *call < trace.run.calls.len());
         let invalid = "the trace is damaged: a node, call, step or time in it is out of range";
         if is_valid {
@@ -136,27 +136,30 @@ impl Store for Test {
         self.command.clone()
     }
 
-    fn with_command(saved: &Saved<Test>, command: &[String]) -> Result<Test, String> {
-        Ok(Test { command: command.to_vec(), ..saved.test.clone() })
+    fn with_command(saved: &Saved<Test>, command: Option<&[String]>) -> Result<Test, String> {
+        Ok(Test { command: command.unwrap_or(&saved.test.command).to_vec(), ..saved.test.clone() })
     }
 
     fn changes(&self, program: &Program, _: &Trace, saved: &Saved<Test>) -> Vec<String> {
-        let note = "the program has changed; it gets the same calls and faults";
-        Vec::from_iter((program.digest != saved.build).then(|| note.to_owned()))
+        if program.digest == saved.build {
+            return Vec::new();
+        }
+        vec!["the program has changed; it gets the same calls and faults".to_owned()]
     }
 
-    fn preemptions(plan: &mut Self::Plan) -> &mut [PlannedPreemption] {
-        &mut plan.preemptions
+    fn file_name(&self, trace: &Trace) -> String {
+        store::file_name(&name_of(&self.settings.workload), None, trace)
     }
 
-    fn points_of<'a>(&self, program: &'a Program, _: usize) -> Option<&'a PreemptionPoints> {
-        self.covered(program).ok()
+    fn digests(&self, program: &Program, _: &Trace) -> Digests {
+        program.file_digests.clone()
     }
 
-    fn are_calls_served(run: &Run) -> bool {
-        run.calls.iter().all(|call| {
-            call.outcome() == Outcome::Ok
-                || call.outcome() == Outcome::Failed && kind(&call.request) == "cas"
-        })
+    fn incompatibility(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+        self.incompatibility_of(saved)
+    }
+
+    fn excluded_fault(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
+        self.excluded_fault_of(saved)
     }
 }

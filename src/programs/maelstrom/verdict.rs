@@ -5,6 +5,7 @@ use seedbed_judge::history::import::NilReads;
 use super::run::{Call, Run};
 use super::simulation::WELL_FORMED;
 use super::{findings, history, skip};
+use crate::harness::front_end::FrontEnd;
 use crate::harness::judges::Judges;
 use crate::harness::settings::{Settings, Workload};
 use crate::harness::verdict::{Skip, Stop, Verdict, Violation, unavailability};
@@ -41,7 +42,7 @@ pub fn of(settings: &Settings, run: &Run, stop: Option<Stop>) -> Result<Verdict,
         Some(Stop::Unusable(reason)) => return Err(reason),
     };
     let outcomes = Vec::from_iter(run.workload_calls().iter().map(Call::outcome));
-    let unavailable = unavailability(&outcomes, settings, "requests");
+    let unavailable = unavailability(&outcomes, settings, "requests", FrontEnd::COMMAND_LINE);
     Ok(unavailable.filter(|_| verdict.violation().is_none()).map_or(verdict, Verdict::Violated))
 }
 

@@ -42,7 +42,7 @@ fn a_wrong_file_is_refused() {
         ("[options]", "[faults]\nspared = []\n[options]", "`[faults]` has no key `spared`"),
         ("[options]", "[faults]\nspared-links = ['s1-c3']\n[options]", "there is no node `c3`"),
         ("[options]", "[options", "line 4"),
-        ("rate = 30", "memory = 'much'", "a limit in `[options]`: a size is"),
+        ("rate = 30", "memory = 'much'", "for `memory`: a size is"),
         ("rate = 30", "cpu-limit = '1ms'", "the least limit is 0.1s"),
         ("recovery", "date = 2100-01-01\nrecovery", "to 2099, but is 2100-01-01"),
         ("recovery", "may-stay-down = 1\nrecovery", "has no effect without `--faults crash`"),

@@ -3,15 +3,15 @@
 use libtest_mimic::Trial;
 use seedbed_programs::clusters;
 use seedbed_programs::clusters::cluster::{Cluster, Source};
-use seedbed_programs::harness::campaign;
+use seedbed_programs::harness::campaign::Seeds;
+use seedbed_programs::harness::driver::{Driver, KeptTrace, Paths, Request, Task};
 use seedbed_programs::harness::limits::Limits;
-use seedbed_programs::harness::replay::Replay;
-use seedbed_programs::harness::report::Report;
+use seedbed_programs::harness::options::{Jobs, Options};
 use seedbed_programs::harness::settings::{Nemesis, Settings};
-use seedbed_programs::harness::shrink::{Budget, Measure};
+use seedbed_programs::harness::size::Measure;
 use seedbed_programs::harness::store::Saved;
 use seedbed_programs::harness::test::Test;
-use seedbed_support::progress::Progress;
+use seedbed_programs::harness::verdict::Verdict;
 use serde_json::Value;
 
 use crate::clusters::{store, with_file};
@@ -46,22 +46,32 @@ fn a_cluster_is_tested_and_replayed_without_the_command_line() {
         let cluster = Cluster::new(source, &settings).unwrap();
         clusters::Test::new(cluster, settings.clone(), Limits::default()).unwrap()
     };
-    let (broken, progress) = (test_with("syncs=no"), &Progress::hidden());
-    let programs = broken.find_programs().unwrap();
-    let options = campaign::Options { seeds: 0..9, budget: None, repeat: Some(1), jobs: 1 };
-    let mut report = Report::of_seeds(&broken, &programs, &options, progress).unwrap();
-    assert_eq!(report.verdict().violation().unwrap().property, "linearizable");
-    report.shrink(Budget { steps: 100_000, jobs: 1, progress });
-    assert_eq!(report.shrinking.as_ref().unwrap().after[&Measure::Faults], 1);
-    assert!(report.text(false).listing.iter().any(|line| line.contains("s1 loses power")));
-    report.save(Some(&folder.path("bug.json")), None).unwrap();
+    let request = &Request {
+        options: Options::default(),
+        shrinking_steps: 100_000,
+        regressions: folder.path("kept"),
+        failures: folder.path("failures"),
+    };
+    let observer = &Jobs { jobs: Some(1) };
+    let broken = &test_with("syncs=no");
+    let driver =
+        Driver { test: broken, programs: &broken.find_programs().unwrap(), request, observer };
+    let seeds = Seeds { range: 0..9, repeat: Some(1), ..Seeds::default() };
+    let mut outcome = driver.find(Task::Test(&[], &seeds)).ok().unwrap();
+    assert_eq!(outcome.verdict().violation().unwrap().property, "linearizable");
+    assert!(driver.conclude(&mut outcome, Paths::default()).is_ok());
+    assert_eq!(outcome.shrinking.as_ref().unwrap().after[&Measure::Faults], 1);
+    assert!(outcome.text(broken, false).listing.iter().any(|line| line.contains("s1 loses power")));
 
-    let saved = Saved::<clusters::Test>::read(&folder.path("bug.json")).unwrap().unwrap();
-    let again = Replay::of(&saved, &broken, &programs).unwrap();
-    assert_eq!((again.status, again.notes), (0, Vec::new()));
-    let fixed = test_with("syncs=yes");
-    let replay = Replay::of(&saved, &fixed, &fixed.find_programs().unwrap()).unwrap();
-    assert_eq!(replay.trace.property(), None);
+    let path = outcome.files.unwrap().trace;
+    let given = KeptTrace::own(path.clone(), Saved::read(&path).unwrap().unwrap());
+    let again = driver.find(Task::Replay(&given)).ok().unwrap();
+    assert_eq!(again.failure().unwrap().property(), Some("linearizable"));
+    assert_eq!(again.all_notes(), [""; 0]);
+    let fixed = &test_with("syncs=yes");
+    let driver =
+        Driver { test: fixed, programs: &fixed.find_programs().unwrap(), request, observer };
+    assert_eq!(driver.find(Task::Replay(&given)).ok().unwrap().verdict(), Verdict::Holds);
 }
 
 fn the_first_line_names_a_fault_that_hits_no_message() {

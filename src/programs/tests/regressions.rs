@@ -72,7 +72,7 @@ fn keep_and_fix(
     let (file, as_json) = (keep(folder, broken), format!("{seed} --json"));
     let back = folder.expect(&broken(&seed), 1, &format!("in the regression trace {file}, \""));
     let (_, replay) = after(&back, "replay:").split_once(" replay ").unwrap();
-    folder.expect(&format!("replay {replay}"), 0, "is violated");
+    folder.expect(&format!("replay {replay}"), 1, "is violated");
     let back = report(folder, &broken(&as_json), 1);
     assert_eq!([&back["verdict"], &back["regressions"][0]["verdict"]], ["violated"; 2]);
     assert_eq!(back["regressions"][0]["file"], file);

@@ -245,7 +245,7 @@ impl Timeline<'_> {
 }
 
 pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
-    let nodes = cluster.servers().chain(trace.plan.clients.iter().copied());
+    let nodes = cluster.servers().chain(trace.plan.extra.clients.iter().copied());
     let lanes = [None].into_iter().chain(nodes.map(Some)).collect();
     let (mut timeline, run) =
         (Timeline { cluster, period, lanes, body: String::new(), labels: Vec::new() }, &trace.run);

@@ -9,7 +9,6 @@ use crate::clusters::cluster::Role;
 use crate::clusters::plan::PlannedCall;
 use crate::clusters::run::{Call, End};
 use crate::clusters::workload::Workload;
-use crate::harness::front_end::FrontEnd;
 use crate::harness::text::excerpt;
 use crate::harness::verdict::Outcome;
 
@@ -182,12 +181,10 @@ impl Simulation<'_> {
         let open = self.client(node).open.get(&process).copied();
         let outcome = match kind.as_str() {
             Some("invoke") if self.is_driven(node) => {
-                return Err(match self.cluster.front_end {
-                    FrontEnd::CommandLine => {
-                        "only a client with `own-history = true` prints invocations"
-                    }
-                    FrontEnd::Builder => "only a client of `own_history` prints invocations",
-                });
+                return Err(self.cluster.front_end.spell(
+                    "only a client with `own-history = true` prints invocations",
+                    "only a client of `own_history` prints invocations",
+                ));
             }
             Some("invoke") if open.is_some() => return Err("its process has an open call"),
             Some("invoke") if !fields.get("f").is_some_and(Value::is_string) => {
@@ -236,7 +233,7 @@ impl Simulation<'_> {
     /// Checks the clients with their own history at the end of a run. Fails for a client that seems
     /// to buffer its output, and notes the first client that has not exited.
     pub(super) fn check_own_histories(&mut self) -> Progress {
-        for &node in &self.plan.clients {
+        for &node in &self.plan.extra.clients {
             if !matches!(self.cluster.nodes[node].role, Role::ClientWithHistory) {
                 continue;
             }
@@ -269,7 +266,7 @@ impl Simulation<'_> {
         };
         let is_excused =
             self.clients.values().any(|client| client.has_printed) && !self.plan.faults.is_empty();
-        match self.plan.clients.iter().find(is_silent) {
+        match self.plan.extra.clients.iter().find(is_silent) {
             Some(node) if !is_excused && self.phase != Phase::Startup => Err(self.unusable(
                 *node,
                 "prints no event. A client must end each call with a line of JSON, flush that, \

@@ -5,19 +5,17 @@
 //! calls have another schedule. A run without a load has only one schedule. Such a cluster is
 //! covered in [`stages`].
 
-use std::collections::BTreeMap;
-
 use seedbed_supervisor::local::Coverage;
 use seedbed_support::small::by_insertion;
 
 use super::{Phase, Progress, Simulation, Test, with_simulation};
-use crate::clusters::host::{Commands, Covered};
+use crate::clusters::host::Commands;
 use crate::clusters::plan::Plan;
 use crate::harness::aim::Aims;
 use crate::harness::outside::Outside;
-use crate::harness::preemptions::{PreemptionPoints, ROUND_CALLS, begin_round};
+use crate::harness::preemptions::{ROUND_CALLS, begin_round};
 use crate::harness::settings::Settings;
-use crate::harness::stages::{self, ALL_STAGES, STAGE_STOPS, STOPS_MAX};
+use crate::harness::stages::{self, Covered, Covering, Runs, STOPS_MAX};
 use crate::harness::verdict::{Stop, WITHIN_LIMITS};
 
 /// The most calls that the coverage run makes before it records instructions. What only these calls
@@ -39,30 +37,13 @@ impl Test {
         &self,
         commands: &'a Commands,
         stage: usize,
-    ) -> Result<&'a Covered, String> {
-        Ok(commands.covered[stage].get_or_init(|| self.cover(commands, stage)).as_ref()?)
-    }
-
-    /// The first stage of the coverage that has all points of `plan`, or else the last.
-    pub(in crate::clusters) fn covered_for<'a>(
-        &self,
-        commands: &'a Commands,
-        plan: &Plan,
-    ) -> Result<&'a Covered, String> {
-        let last = self.stage_of(u64::MAX);
-        for stage in 0..last {
-            let covered = self.covered(commands, stage)?;
-            let has_lost = plan.preemptions.iter().any(|planned| {
-                let points = covered.points.get(&self.cluster.nodes[planned.node].group);
-                points
-                    .zip(planned.preemption.site.as_ref())
-                    .is_some_and(|(all, site)| !all.contains(site))
-            });
-            if !has_lost {
-                return Ok(covered);
-            }
-        }
-        self.covered(commands, last)
+    ) -> Result<&'a Covered<Plan>, String> {
+        let empty = || {
+            let groups = self.cluster.preempted_nodes().map(|node| self.cluster.nodes[node].group);
+            by_insertion(groups.map(|group| (group, Coverage::with_stops_max(STOPS_MAX))))
+        };
+        let run = |covering: &mut Covering<'_, Plan>, seed| self.cover(commands, covering, seed);
+        commands.covered.up_to(stage, &Runs { empty: &empty, busy_loops: &[], run: &run })
     }
 
     fn plan_of_coverage(&self, seed: u64) -> Plan {
@@ -72,12 +53,12 @@ impl Test {
         plan.aims = Aims::default();
         plan.calls.truncate(WARM_UP_CALLS + CALLS_MAX);
         plan.duration = plan.calls.last().map_or(0, |call| call.time);
-        plan.latency = None;
+        plan.extra.latency = None;
         plan
     }
 
     /// Gives the `plan` of a coverage run its preemptions, at the points of the `earlier` stage.
-    fn preempt_for_coverage(&self, plan: &mut Plan, earlier: &Covered) {
+    fn preempt_for_coverage(&self, plan: &mut Plan, earlier: &Covered<Plan>) {
         plan.add_preemptions(&self.cluster, &earlier.points);
         if let Some(first) = plan.preemptions.first_mut()
             && let Some(points) = earlier.points.get(&self.cluster.nodes[first.node].group)
@@ -88,43 +69,36 @@ impl Test {
         }
     }
 
-    fn cover(&self, commands: &Commands, stage: usize) -> Result<Covered, String> {
-        let earlier = stage.checked_sub(1).map(|it| self.covered(commands, it)).transpose()?;
-        let groups = self.cluster.preempted_nodes().map(|node| self.cluster.nodes[node].group);
-        let empty = by_insertion(groups.map(|group| (group, Coverage::with_stops_max(STOPS_MAX))));
-        let mut all = earlier.map_or(empty, |earlier| earlier.coverage.clone());
-        let stops =
-            |all: &BTreeMap<usize, Coverage>| all.values().map(Coverage::stops).sum::<u32>();
-        let (stops_max, mut busy_loops) = (stops(&all) + STAGE_STOPS, None);
-        let mut is_cut = earlier.is_some_and(|earlier| earlier.is_partial);
-        for seed in ALL_STAGES[stage].covered.clone() {
-            let mut plan = self.plan_of_coverage(seed);
-            earlier.inspect(|earlier| self.preempt_for_coverage(&mut plan, earlier));
-            plan.busy_loops = busy_loops.unwrap_or(plan.busy_loops);
-            let (is_within_limits, is_open);
-            (all, busy_loops, is_within_limits, is_open) =
-                with_simulation(self, commands, &plan, |mut simulation, _| {
-                    simulation.coverage.clone_from(&all);
-                    // A failure ends the run early. The seeds will show it.
-                    let is_within_limits = match simulation.run_rounds() {
-                        Err(Stop::Violated(violation)) => violation.property != WITHIN_LIMITS,
-                        other => other.is_ok(),
-                    };
-                    // The seeds may find what this run has written.
-                    Outside::of(&simulation.outside);
-                    let (busy_loops, is_open) =
-                        (simulation.plan.busy_loops.clone(), simulation.has_open_call());
-                    (simulation.coverage, Some(busy_loops), is_within_limits, is_open)
-                })?;
-            is_cut |= is_open && self.is_one_round();
-            if !is_within_limits || !self.is_one_round() || stops(&all) > stops_max {
-                break;
-            }
+    /// Makes the coverage run of `seed`, and returns whether its stage may have a further one.
+    fn cover(
+        &self,
+        commands: &Commands,
+        covering: &mut Covering<'_, Plan>,
+        seed: u64,
+    ) -> Result<bool, String> {
+        let mut plan = self.plan_of_coverage(seed);
+        if let Some(earlier) = covering.earlier {
+            self.preempt_for_coverage(&mut plan, earlier);
         }
-        let busy_loops = busy_loops.unwrap_or_default();
-        let points = all.iter().map(|(group, it)| (*group, PreemptionPoints::of(it, &busy_loops)));
-        let is_partial = is_cut || all.values().any(Coverage::is_exhausted);
-        Ok(Covered { points: by_insertion(points), coverage: all, is_partial })
+        plan.busy_loops.clone_from(&covering.busy_loops);
+        let so_far = &covering.coverage;
+        let (coverage, busy_loops, is_within_limits, is_open) =
+            with_simulation(self, commands, &plan, |mut simulation, _| {
+                simulation.coverage.clone_from(so_far);
+                // A failure ends the run early. The seeds will show it.
+                let is_within_limits = match simulation.run_rounds() {
+                    Err(Stop::Violated(violation)) => violation.property != WITHIN_LIMITS,
+                    other => other.is_ok(),
+                };
+                // The seeds may find what this run has written.
+                Outside::of(&simulation.outside);
+                let is_open = simulation.has_open_call();
+                (simulation.coverage, simulation.plan.busy_loops.clone(), is_within_limits, is_open)
+            })?;
+        covering.coverage = coverage;
+        covering.busy_loops = busy_loops;
+        covering.is_cut |= is_open && self.is_one_round();
+        Ok(is_within_limits && self.is_one_round())
     }
 }
 

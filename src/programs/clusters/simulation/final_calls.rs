@@ -102,7 +102,7 @@ impl Simulation<'_> {
         let Some(workload) = &self.test.workload else { return Ok(()) };
         self.clients.values_mut().for_each(|client| client.backlog.clear());
         let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].life.is_up();
-        let clients = Vec::from_iter(self.plan.clients.iter().copied().filter(is_up));
+        let clients = Vec::from_iter(self.plan.extra.clients.iter().copied().filter(is_up));
         let has_rounds = self.test.behaviours().has_final_rounds;
         let count = if has_rounds { usize::MAX } else { workload.final_readers() };
         for &node in clients.iter().take(count) {
@@ -171,7 +171,9 @@ impl Simulation<'_> {
 
     /// Ends the input of each self-checking client, which then makes its last checks.
     fn end_inputs(&mut self) {
-        for &client in self.plan.clients.iter().filter(|it| self.cluster.is_self_checking(**it)) {
+        for &client in
+            self.plan.extra.clients.iter().filter(|it| self.cluster.is_self_checking(**it))
+        {
             if let Some(process) = self.machines[client].life.process_mut()
                 && !self.final_calls.exits.contains_key(&client)
             {
@@ -205,7 +207,7 @@ impl Simulation<'_> {
 
     /// Lets the run go on until the servers have seen the end of a client that has just exited.
     pub(super) fn let_servers_settle(&mut self) {
-        let latency = self.plan.latency.unwrap_or(self.test.settings.mean_latency());
+        let latency = self.plan.extra.latency.unwrap_or(self.test.settings.mean_latency());
         self.final_calls.settled = self.now + SETTLING + SETTLING_LATENCIES * latency;
         self.schedule(self.final_calls.settled, Pending::Deadline);
     }
@@ -220,7 +222,7 @@ impl Simulation<'_> {
     /// Whether a client with its own history is still running.
     fn is_any_history_recorded(&self) -> bool {
         let is_running = |node: &usize| self.machines[*node].life.is_up();
-        self.plan.clients.iter().any(|it| !self.is_driven(*it) && is_running(it))
+        self.plan.extra.clients.iter().any(|it| !self.is_driven(*it) && is_running(it))
     }
 
     /// Whether the final dequeues have reached the value of a final enqueue.

@@ -13,8 +13,9 @@ use crate::clusters::file::OnExit;
 use crate::clusters::properties::{CHECKS_PASS, RECOVERS};
 use crate::clusters::revision::Behaviours;
 use crate::clusters::run::Event;
-use crate::harness::front_end::{FrontEnd, Setting};
+use crate::harness::front_end::FrontEnd;
 use crate::harness::one_shot;
+use crate::harness::options::table;
 use crate::harness::time::{self, SECOND, Time};
 use crate::harness::verdict::{STAYS_UP, Violation, WITHIN_LIMITS};
 
@@ -39,8 +40,7 @@ fn is_clean(exit: &Failure, behaviours: Behaviours) -> bool {
 fn advice_on_start(failure: &Failure, front_end: FrontEnd) -> String {
     match failure {
         Failure::CpuLimit(_) | Failure::MemoryLimit(_) => {
-            let [cpu, memory] =
-                [Setting::CpuLimit, Setting::MemoryLimit].map(|it| front_end.name(it));
+            let [cpu, memory] = table::LIMITS.map(|row| row.spelling(front_end));
             format!(". `{cpu}` and `{memory}` set the limits")
         }
         Failure::Exited(0) => ". A server must stay in the foreground".to_owned(),

@@ -60,7 +60,7 @@ impl<'a> Links<'a> {
     pub fn new(test: &'a Test, plan: &Plan) -> Links<'a> {
         let settings = &test.settings;
         let seed = plan.seed;
-        let mean_latency = plan.latency.unwrap_or(settings.mean_latency());
+        let mean_latency = plan.extra.latency.unwrap_or(settings.mean_latency());
         let cuts = if test.behaviours().cuts_segments {
             Some(Random::new(seed, "segments"))
         } else {

@@ -12,7 +12,7 @@ use seedbed_support::small::SmallMap;
 use super::scope::Scope;
 use super::{Effect, SHORT_OUTAGE};
 use crate::harness::nemesis;
-use crate::harness::plan::Period;
+use crate::harness::period::Period;
 use crate::harness::points::Stage;
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};

@@ -33,7 +33,7 @@ struct Lanes(Vec<Address>);
 
 impl Lanes {
     fn of(trace: &Trace) -> Lanes {
-        let mut all: BTreeSet<_> = by_insertion((0..trace.plan.nodes).map(Address::Node));
+        let mut all: BTreeSet<_> = by_insertion((0..trace.plan.extra.nodes).map(Address::Node));
         all.extend(trace.run.steps.iter().flat_map(|step| &step.sent).map(|message| message.dest));
         Lanes(all.into_iter().filter(|address| !matches!(address, Address::Client(_))).collect())
     }
@@ -76,7 +76,7 @@ pub fn of(test: &Test, trace: &Trace) -> ExternalRun {
     diagram.calls.extend(run.calls.iter().map(|call| Call {
         client: call.client,
         name: call.name(),
-        node: plan.client_nodes[call.client],
+        node: plan.extra.client_nodes[call.client],
         op: shown(listing::request(call)),
         from: call.invoked + 1,
         end: call.end.map(|end| (end.step + 1, shown(listing::result(run, call)))),
@@ -197,7 +197,7 @@ fn add_faults(drawn: &mut ExternalRun, Trace { run, plan, .. }: &Trace) {
                     to,
                     listing::partition(partition, &run.names),
                 ));
-                let nodes = plan.nodes;
+                let nodes = plan.extra.nodes;
                 let links = (0..nodes).flat_map(|from| (0..nodes).map(move |to| [from, to]));
                 drawn
                     .blocked

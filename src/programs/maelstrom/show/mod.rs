@@ -6,18 +6,18 @@ mod folding;
 mod headline;
 pub mod listing;
 
+use seedbed::trace::svg::Scale;
 use seedbed_support::plural::counted;
+use serde_json::Value;
 
 use super::message::Address;
-use super::plan::Plan;
 use super::run::Run;
-use super::{Test, Trace, history, verdict};
-use crate::harness::aim::Aims;
-use crate::harness::campaign::Campaign;
+use super::{Summary, Test, Trace, history, statistics, summary, verdict};
 use crate::harness::judges::Judges;
 use crate::harness::settings::name_of;
-use crate::harness::show::{Selection, Show};
+use crate::harness::show::{Form, Selection, Show};
 use crate::harness::switches::busy_loop;
+use crate::harness::text::quoted;
 use crate::harness::verdict::Verdict;
 
 /// The most steps of a run that gets a page without `--html`.
@@ -26,6 +26,8 @@ const PAGE_STEPS_MAX: usize = 20_000;
 impl Show for Test {
     type Node = Address;
 
+    const NOUN: &str = "program";
+    const HAS_STEPS: bool = true;
     const CAUSES_OF_DIFFERENCE: &str =
         "files outside the node's folder, the path of that folder, and /proc";
     const UNEXPLAINED_DIFFERENCE: &str =
@@ -42,8 +44,8 @@ impl Show for Test {
         format!("{}: {verdict} ({})", name_of(&self.settings.workload), trace.from)
     }
 
-    fn call(&self, run: &Run, index: usize) -> String {
-        listing::call(run, &run.calls[index])
+    fn core_calls(&self, trace: &Trace) -> Vec<String> {
+        trace.core().iter().map(|it| listing::call(&trace.run, &trace.run.calls[*it])).collect()
     }
 
     fn listing(&self, trace: &Trace, selection: &Selection<Address>) -> Vec<String> {
@@ -54,10 +56,10 @@ impl Show for Test {
 
     /// The lines that introduce the listing of `shown`. A vacuous or incomplete run is always
     /// listed, and any other run only if the whole test is vacuous.
-    fn introduction(campaign: &Campaign<Test>, shown: &Trace) -> Option<Vec<String>> {
-        match (&shown.verdict, campaign.summary.verdict()) {
+    fn introduction(summary: &Summary, shown: &Trace) -> Option<Vec<String>> {
+        match (&shown.verdict, summary.verdict()) {
             (Verdict::Vacuous { reason, .. }, _) => {
-                let seed = campaign.shown_seed;
+                let seed = shown.plan.seed;
                 Some(vec![format!("the check is skipped in this run of seed {seed}: {reason}")])
             }
             (Verdict::Incomplete { .. }, _) | (_, Verdict::Vacuous { .. }) => Some(Vec::new()),
@@ -65,12 +67,16 @@ impl Show for Test {
         }
     }
 
-    fn aims(plan: &mut Plan) -> &mut Aims {
-        &mut plan.aims
-    }
-
-    fn page(&self, trace: &Trace) -> String {
-        diagram::of(self, trace).html()
+    fn export(&self, trace: &Trace, form: Form) -> Result<String, String> {
+        let drawn = diagram::of(self, trace);
+        match form {
+            Form::Html => Ok(drawn.html()),
+            Form::Svg { is_scaled_by_time: true } => Ok(drawn.svg(Scale::Time)),
+            Form::Svg { is_scaled_by_time: false } => Ok(drawn.svg(Scale::Step)),
+            Form::Text => Ok(drawn.text()),
+            Form::Shiviz => Ok(drawn.shiviz()),
+            Form::Itf => Err("ITF lists states, and a program shows none".to_owned()),
+        }
     }
 
     fn gets_page(trace: &Trace) -> bool {
@@ -83,5 +89,38 @@ impl Show for Test {
 
     fn judges(&self) -> Option<Judges<'_>> {
         verdict::judges(&self.settings)
+    }
+
+    fn how_to_permit(&self) -> Vec<String> {
+        let command = quoted(&self.command);
+        vec![format!("add `-- COMMAND`, or `--confirm-command` for the one in the file: {command}")]
+    }
+
+    fn name(summary: &Summary) -> String {
+        name_of(&summary.settings.workload)
+    }
+
+    fn settings_line(summary: &Summary) -> String {
+        summary.settings.to_string()
+    }
+
+    fn reservation(summary: &Summary) -> Option<String> {
+        summary::reservation(summary)
+    }
+
+    fn warnings(summary: &Summary) -> Vec<String> {
+        summary::warnings(summary)
+    }
+
+    fn notes(summary: &Summary) -> Vec<String> {
+        summary::notes(summary)
+    }
+
+    fn statistics(summary: &Summary) -> Vec<String> {
+        statistics::lines(&summary.totals)
+    }
+
+    fn add_json(summary: &Summary, report: &mut Value) {
+        summary::add_json(summary, report);
     }
 }

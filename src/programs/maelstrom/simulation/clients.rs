@@ -74,7 +74,7 @@ impl Simulation<'_> {
         let is_free = |client: &usize| self.plan.pins_clients || self.clients[*client].is_idle();
         let Some(client) = candidates.find(is_free) else { return Ok(()) };
         self.made.push(PlannedCall { client, ..planned.clone() });
-        self.hand_over(client, planned.operation.clone())
+        self.hand_over(client, planned.request.clone())
     }
 
     /// Lets a client make a call: now if it is idle, and otherwise after its earlier calls.
@@ -85,7 +85,7 @@ impl Simulation<'_> {
     }
 
     pub(super) fn make_next_call(&mut self, client: usize) -> Progress {
-        let node = self.plan.client_nodes[client];
+        let node = self.plan.extra.client_nodes[client];
         let dest = Address::Node(node);
         if self.undecided != Some(node) {
             self.decide_overlap()?;
@@ -104,7 +104,7 @@ impl Simulation<'_> {
         body["msg_id"] = caller.last_msg_id.into();
         self.run.calls.push(Call {
             client,
-            process: client + caller.restarts * self.plan.client_nodes.len(),
+            process: client + caller.restarts * self.plan.extra.client_nodes.len(),
             msg_id: caller.last_msg_id,
             request,
             invoked: self.run.steps.len(),
@@ -130,7 +130,7 @@ impl Simulation<'_> {
     pub(super) fn take_response(&mut self, node: usize, to: RequestId, id: MessageId) -> Progress {
         let number = to.msg_id.checked_sub(1).and_then(|number| usize::try_from(number).ok());
         if let Some(&call) = number.and_then(|number| self.clients[to.client].calls.get(number)) {
-            self.note_answer(self.plan.client_nodes[to.client], call);
+            self.note_answer(self.plan.extra.client_nodes[to.client], call);
         }
         let caller = &self.clients[to.client];
         if caller.last_msg_id != to.msg_id {
@@ -175,7 +175,7 @@ impl Simulation<'_> {
     /// Lets the open calls at `node` time out now. An aimed fault mostly strikes during a call, and
     /// a client that waited for its timeout would miss much of the load.
     pub(super) fn time_out_calls_at(&mut self, node: usize) {
-        let clients = self.clients.iter().zip(&self.plan.client_nodes);
+        let clients = self.clients.iter().zip(&self.plan.extra.client_nodes);
         for call in clients.filter(|(_, at)| **at == node).filter_map(|(client, _)| client.open) {
             self.queue.schedule(self.now + TURNAROUND, Pending::Timeout { call });
         }
@@ -217,9 +217,9 @@ impl Simulation<'_> {
         } else {
             Operation::Request(workload::read())
         };
-        for node in 0..self.plan.nodes {
+        for node in 0..self.plan.extra.nodes {
             if let Some(client) =
-                self.plan.client_nodes.iter().position(|client_node| *client_node == node)
+                self.plan.extra.client_nodes.iter().position(|client_node| *client_node == node)
             {
                 self.clients[client].backlog.push_back(operation.clone());
                 self.queue.schedule(self.now, Pending::Continue { client });

@@ -29,10 +29,11 @@ impl Test {
             return Ok(PreemptionPoints::default());
         }
         let mut plan = Plan::of_seed(&self.settings, 0, &PreemptionPoints::default());
-        plan.interleaving = plan.interleaving.map(Interleaving::with_several_processors);
+        plan.extra.interleaving =
+            plan.extra.interleaving.map(Interleaving::with_several_processors);
         plan.preemptions.clear();
         plan.faults.clear();
-        plan.calls.retain(|call| plan.client_nodes[call.client] < COVERED_NODES);
+        plan.calls.retain(|call| plan.extra.client_nodes[call.client] < COVERED_NODES);
         plan.calls.truncate(WARM_UP_CALLS + CALLS_MAX);
         plan.duration = plan.calls.last().map_or(0, |call| call.time);
         self.with_simulation(program, &plan, |mut simulation| {

@@ -113,12 +113,12 @@ impl Simulation<'_> {
         let timeout = self.queue.schedule(calm + SETUP_TIMEOUT, Pending::SetupTimeout { node });
         self.nodes[node].setup_timeout = Some(timeout);
         self.nodes[node].status = Status::Starting(Setup::Init);
-        let all = Vec::from_iter((0..self.plan.nodes).map(|one| self.run.names.of_node(one)));
+        let all = Vec::from_iter((0..self.plan.extra.nodes).map(|one| self.run.names.of_node(one)));
         self.set_up(node, Setup::Init, json!({ "node_id": name, "node_ids": all }))
     }
 
     pub(super) fn send_topology(&mut self, node: usize) -> Progress {
-        let (nodes, name) = (self.plan.nodes, |one| self.run.names.of_node(one));
+        let (nodes, name) = (self.plan.extra.nodes, |one| self.run.names.of_node(one));
         let topology: BTreeMap<_, _> = by_insertion((0..nodes).map(|one| {
             let neighbours = self.settings.topology.neighbours(nodes, one).map(name);
             (name(one), Vec::from_iter(neighbours))
@@ -201,7 +201,7 @@ impl Simulation<'_> {
             self.record(Some(message.dest), event);
             self.self_sends.note_input(node, event);
             self.nodes[node].received += 1;
-            let id = self.nodes[node].received * self.plan.nodes + node;
+            let id = self.nodes[node].received * self.plan.extra.nodes + node;
             self.host.queue(node, &message.line(id, &self.run.names));
             self.note_input(node)?;
         }

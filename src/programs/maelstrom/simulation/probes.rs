@@ -44,7 +44,7 @@ impl Simulation<'_> {
     pub(super) fn awaits_answers(&self) -> bool {
         // A cut silences the nodes on purpose.
         self.behaviours.probes_silent_nodes
-            && self.plan.cut.is_none()
+            && self.plan.extra.cut.is_none()
             && self.nodes.iter().any(|node| !node.unanswered.is_empty() || !node.is_ready())
     }
 
@@ -53,7 +53,7 @@ impl Simulation<'_> {
             self.record(None, Event::Probing);
         }
         let interval = RECOVERY + LATENCIES * self.settings.mean_latency();
-        for node in 0..self.plan.nodes {
+        for node in 0..self.plan.extra.nodes {
             for call in self.nodes[node].unanswered.clone() {
                 if round == ROUNDS {
                     return self.give_up_on(node, call, ROUNDS * interval);

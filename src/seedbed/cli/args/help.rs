@@ -107,7 +107,7 @@ const PAGES: [Page; 20] = [
                 ],
             ),
             ("Failures", &["keep", "regressions", "no-shrink", "max-steps"]),
-            ("Output", &["save", "html", "full", "json"]),
+            ("Output", &["save", "html", "full", "json", "junit"]),
             ("Limits of one node", &["memory", "cpu-limit"]),
             ("Threads and machines", &["jobs", "shard", "out"]),
         ],

@@ -1,0 +1,130 @@
+//! A test that goes on after a failure. Its failures are grouped by their property and by the last
+//! aimed fault that they need, so that a frequent bug hides no rare one.
+
+use std::time::Instant;
+
+use seedbed_support::interrupt::interrupted;
+
+use super::{Driver, Error, Outcome, Task};
+use crate::harness::aim::{AimedFault, Hit};
+use crate::harness::campaign::Seeds;
+use crate::harness::show::Show;
+use crate::harness::test::Trace;
+
+/// The failures that violate one property after a fault at one point.
+pub struct Group<T: Show> {
+    pub property: String,
+    /// The last aimed fault that the first failure needs, with the key of its point; `None` if it
+    /// needs none.
+    pub fault: Option<Hit>,
+    /// The seeds that fail in this way.
+    pub seeds: Vec<u64>,
+    /// The outcome of the first failure, which is shrunk.
+    pub outcome: Outcome<T>,
+}
+
+impl<T: Show> Group<T> {
+    /// Whether `fault` is of the kind of this group's, and at its point.
+    fn has(&self, fault: &AimedFault) -> bool {
+        let is_alike =
+            |own: &Hit| own.effect.kind() == fault.effect.kind() && own.point == fault.point;
+        self.fault.as_ref().is_some_and(is_alike)
+    }
+}
+
+/// All failures of a range of seeds.
+pub struct Failures<T: Show> {
+    pub groups: Vec<Group<T>>,
+    /// The outcome of the seeds after the last failure, if there are any. If nothing fails, it is
+    /// that of all seeds.
+    pub rest: Option<Outcome<T>>,
+    /// The first seed that has not run.
+    pub end: u64,
+}
+
+impl<T: Show> Driver<'_, T> {
+    /// Runs a range of seeds up to the first that is incomplete. Passes the outcome of each new kind
+    /// of failure to `found`.
+    pub fn find_all(
+        &self,
+        seeds: &Seeds,
+        found: &mut dyn FnMut(&mut Outcome<T>) -> Result<(), Error>,
+    ) -> Result<Failures<T>, Error> {
+        let mut failures = Failures { groups: Vec::new(), rest: None, end: seeds.range.start };
+        let began = Instant::now();
+        let mut part = seeds.clone();
+        loop {
+            let outcome = self.find(Task::Test(&[], &part))?;
+            failures.end = outcome.summary.totals.seeds.end;
+            if outcome.failure().is_none() {
+                return Ok(Failures { rest: Some(outcome), ..failures });
+            }
+            if let Some(group) = self.add_failure(&mut failures.groups, outcome)? {
+                found(&mut group.outcome)?;
+            }
+            part.range.start = failures.end;
+            part.budget = seeds.budget.map(|time| time.saturating_sub(began.elapsed()));
+            part.repeat = part.repeat.or(Some(1));
+            let is_late = part.budget.is_some_and(|time| time.is_zero());
+            if part.range.is_empty() || is_late || interrupted() {
+                return Ok(failures);
+            }
+        }
+    }
+
+    /// The last aimed fault of `trace` without which its property is not violated; `None` if the
+    /// failure needs none. A run that is not fully shrunk may have later ones.
+    fn last_needed_fault(&self, trace: &Trace<T>) -> Result<Option<AimedFault>, String> {
+        let mut plan = trace.plan.clone();
+        while let Some(fault) = plan.aims.faults.pop() {
+            if Trace::record(self.test, self.programs, &plan)?.property() != trace.property() {
+                return Ok(Some(fault));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Puts the failure of `outcome` into one of the `groups`, and returns that group if it is new.
+    ///
+    /// A run with the fault of a known group is made again without it. If it passes then, it
+    /// belongs to that group. Otherwise it is shrunk, to find the fault that it needs.
+    fn add_failure<'a>(
+        &self,
+        groups: &'a mut Vec<Group<T>>,
+        mut outcome: Outcome<T>,
+    ) -> Result<Option<&'a mut Group<T>>, String> {
+        let trace = outcome.trace.as_mut().expect("a violation has a trace");
+        let seed = trace.plan.seed;
+        let is_suspect = |group: &Group<T>| {
+            Some(group.property.as_str()) == trace.property()
+                && trace.plan.aims.faults.iter().any(|it| group.has(it))
+        };
+        if let Some(suspect) = groups.iter().position(is_suspect) {
+            let mut plan = trace.plan.clone();
+            plan.aims.faults.retain(|fault| !groups.iter().any(|group| group.has(fault)));
+            let without = Trace::record(self.test, self.programs, &plan)?;
+            if without.property().is_none() {
+                groups[suspect].seeds.push(seed);
+                return Ok(None);
+            }
+            outcome.summary.totals.ending = Some(without.verdict.clone());
+            *trace = without;
+        }
+        self.shrink_if_due(&mut outcome);
+        let trace = outcome.failure().expect("a violation has a trace");
+        let property = trace.property().unwrap_or_default().to_owned();
+        let last = self.last_needed_fault(trace)?;
+        let is_known = |group: &Group<T>| {
+            group.property == property
+                && last.as_ref().map_or(group.fault.is_none(), |fault| group.has(fault))
+        };
+        if let Some(known) = groups.iter().position(is_known) {
+            groups[known].seeds.push(seed);
+            return Ok(None);
+        }
+        let fault =
+            last.map(|AimedFault { effect, point, .. }| Hit { effect, point, short_write: None });
+        groups.push(Group { property, fault, seeds: vec![seed], outcome });
+        Ok(groups.last_mut())
+    }
+}

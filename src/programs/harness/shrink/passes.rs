@@ -1,0 +1,152 @@
+//! The passes that shrink a plan: to fewer faults, preemptions, calls, clients and nodes, and less
+//! time. A candidate gets no fault that the original lacks.
+//!
+//! A run may take long, so the passes begin with the guesses that remove most.
+
+use std::ops::RangeInclusive;
+
+use super::shrinker::{Shrinker, Variant};
+use crate::harness::period::Period;
+use crate::harness::preemptions::SHORT_DELAY;
+use crate::harness::size::{GAP_MIN, OwnPass};
+use crate::harness::test::{PlanOf, Test};
+use crate::harness::time::Time;
+
+/// The number of further seeds with which a candidate that has preemptions is tried.
+const SEEDS_OF_RACE: u64 = 3;
+
+/// The number of steps above which a shrunk run counts as long.
+const LONG: usize = 60;
+
+/// The number of further seeds in a thorough round. A smaller plan may fail only with another seed,
+/// because another node wins an election.
+const THOROUGH_SEEDS: u64 = 4;
+
+/// In a thorough round, the preemptions of a candidate also try each number of skips below
+/// `SKIPS_TRIED`. In a smaller plan, fewer threads pass a preemption point before the one that
+/// matters.
+const SKIPS_TRIED: u32 = 4;
+
+/// Runs all passes.
+pub fn run_all<T: Test>(shrinker: &mut Shrinker<'_, T>) {
+    try_own(shrinker, OwnPass::Cut);
+    keep_needed_preemptions(shrinker);
+    try_own(shrinker, OwnPass::Core);
+    remove_parts(shrinker, false);
+    let is_hard = T::cost(shrinker.best).steps > LONG || !shrinker.best.plan.preemptions.is_empty();
+    if is_hard && T::EFFORT.tries_further_seeds {
+        remove_parts(shrinker, true);
+    }
+    simplify_preemptions(shrinker);
+}
+
+/// Tries the candidates that the kind of test proposes for `pass`, and returns whether one is
+/// better.
+fn try_own<T: Test>(shrinker: &mut Shrinker<'_, T>, pass: OwnPass) -> bool {
+    let candidates = shrinker.test.candidates(pass, shrinker.best);
+    let replace = |plan: &mut PlanOf<T>, number: usize| plan.clone_from(&candidates[number]);
+    shrinker.try_changes(candidates.len(), &[], &replace).is_some()
+}
+
+/// The further seeds with which a candidate is tried, if the best plan has preemptions. Whether a
+/// preemption hits a race depends on the order of the threads, which any change of a plan shifts.
+fn variants_of_race<T: Test>(shrinker: &Shrinker<'_, T>) -> Vec<Variant> {
+    if shrinker.best.plan.preemptions.is_empty() {
+        return Vec::new();
+    }
+    (1..=SEEDS_OF_RACE).map(|seed_offset| Variant { seed_offset, skips: None }).collect()
+}
+
+/// The variants of a candidate in a round that `is_thorough`. Another round has none.
+fn variants_of_round<T: Test>(shrinker: &Shrinker<'_, T>, is_thorough: bool) -> Vec<Variant> {
+    if !is_thorough {
+        return Vec::new();
+    }
+    let mut skips = vec![None; THOROUGH_SEEDS as usize];
+    if !shrinker.best.plan.preemptions.is_empty() {
+        skips.extend((0..SKIPS_TRIED).map(Some));
+    }
+    (1..).zip(skips).map(|(seed_offset, skips)| Variant { seed_offset, skips }).collect()
+}
+
+/// Tries the plan without preemptions, and else with only the last ones that have happened.
+fn keep_needed_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>) {
+    const KEPT: [usize; 6] = [0, 1, 2, 4, 8, usize::MAX];
+    let happened = T::preemptions(&shrinker.best.run);
+    shrinker.try_changes(KEPT.len(), &variants_of_race(shrinker), &|plan, number| {
+        let kept = &happened[happened.len().saturating_sub(KEPT[number])..];
+        plan.preemptions.retain(|planned| kept.contains(&planned.preemption));
+    });
+}
+
+/// Repeats the passes that remove parts of the plan, until none removes a part or a step.
+fn remove_parts<T: Test>(shrinker: &mut Shrinker<'_, T>, is_thorough: bool) {
+    loop {
+        let before = T::cost(shrinker.best);
+        let of_race = variants_of_race(shrinker);
+        let variants = variants_of_round(shrinker, is_thorough);
+        shrinker.leave_out(|plan| &mut plan.faults, &variants);
+        shrinker.leave_out(|plan| &mut plan.aims.faults, &variants);
+        shrinker.try_changes(1, &[], &|plan, _| plan.aims.spare_companions());
+        shrinker.leave_out(|plan| &mut plan.preemptions, &variants);
+        let variants = variants_of_round(shrinker, is_thorough);
+        let is_race = !shrinker.best.plan.preemptions.is_empty();
+        let of_calls = if is_thorough && is_race { &variants } else { &of_race };
+        shrinker.leave_out(|plan| &mut plan.calls, of_calls);
+        while try_own(shrinker, OwnPass::Client) {}
+        try_own(shrinker, OwnPass::Cut);
+        shorten_gaps(shrinker, &variants);
+        while try_own(shrinker, OwnPass::Node) {}
+        if T::cost(shrinker.best) == before {
+            return;
+        }
+    }
+}
+
+/// Shortens each long gap in the plan, from the last to the first.
+fn shorten_gaps<T: Test>(shrinker: &mut Shrinker<'_, T>, variants: &[Variant]) {
+    for &[begin, end] in Vec::from_iter(shrinker.best.plan.times()).array_windows().rev() {
+        if end - begin > T::EFFORT.gap_min {
+            shrinker.try_changes(T::EFFORT.quarters_max + 1, variants, &|plan, quarters| {
+                let kept = (end - begin) * quarters as Time / 4;
+                plan.remove_time(&Period(begin + kept.max(GAP_MIN)..end));
+            });
+        }
+    }
+}
+
+/// Removes each preemption that only this order of the threads needs, and shortens the others.
+fn simplify_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>) {
+    let remove = |plan: &mut PlanOf<T>, index: usize| drop(plan.preemptions.remove(index));
+    let shorten = |plan: &mut PlanOf<T>, index: usize| {
+        let delay = &mut plan.preemptions[index].preemption.delay;
+        *delay = (*delay).min(SHORT_DELAY as u32);
+    };
+    loop {
+        let count = shrinker.best.plan.preemptions.len();
+        let variants = variants_of_race(shrinker);
+        if shrinker.try_changes(count, &variants, &remove).is_none()
+            && shrinker.try_changes(count, &[], &shorten).is_none()
+            && !remove_two_preemptions(shrinker, &variants)
+        {
+            return;
+        }
+    }
+}
+
+/// Tries the plan without each pair of its preemptions, and returns whether one could go. One
+/// preemption may only undo another, by handing the processor back, so that neither can go alone.
+fn remove_two_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>, variants: &[Variant]) -> bool {
+    const COUNTS: RangeInclusive<usize> = 3..=8;
+    let count = shrinker.best.plan.preemptions.len();
+    if !COUNTS.contains(&count) {
+        return false;
+    }
+    let pairs = Vec::from_iter((1..count).flat_map(|last| (0..last).map(move |it| [last, it])));
+    let remove = |plan: &mut PlanOf<T>, number: usize| {
+        for index in pairs[number] {
+            plan.preemptions.remove(index);
+        }
+    };
+    shrinker.try_changes(pairs.len(), variants, &remove).is_some()
+}
