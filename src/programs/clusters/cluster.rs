@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::date::Date;
 use super::file::{self, File, FileSystem, duration};
+pub use super::nodes::{ClientKind, Node, OWN_FOLDER, Role};
 use super::nodes::{Member, members};
-pub use super::nodes::{Node, OWN_FOLDER, Role};
 use super::overrides;
 use super::targets::Targets;
 use super::tasks::Tasks;
@@ -341,12 +341,12 @@ impl Cluster {
     /// The indices of the clients that make the calls of the workload, and have no history of their
     /// own.
     pub fn driven_clients(&self) -> impl Iterator<Item = usize> {
-        self.clients().filter(|client| matches!(self.nodes[*client].role, Role::Client))
+        self.clients().filter(|client| self.is_driven(*client))
     }
 
     /// The index of the node that runs the script.
     pub fn script(&self) -> Option<usize> {
-        self.nodes.iter().position(|node| matches!(node.role, Role::Script))
+        self.nodes.iter().position(|node| node.client_kind() == Some(ClientKind::Script))
     }
 
     /// Whether the script is the only client.
@@ -356,7 +356,7 @@ impl Cluster {
 
     /// Whether any client chooses its own calls, and prints its history.
     pub fn has_own_histories(&self) -> bool {
-        self.nodes.iter().any(|node| matches!(node.role, Role::ClientWithHistory))
+        self.clients().any(|client| self.has_own_history(client))
     }
 
     /// The index of the node that has this IPv4 or IPv6 `address`.
@@ -369,12 +369,26 @@ impl Cluster {
         self.nodes.iter().any(|node| node.program.is_closure())
     }
 
+    /// Whether `node` is a client that gets the calls of the workload.
+    pub fn is_driven(&self, node: usize) -> bool {
+        matches!(
+            self.nodes[node].client_kind(),
+            Some(ClientKind::Judged | ClientKind::SelfChecking)
+        )
+    }
+
+    /// Whether `node` is a client that chooses its own calls, and prints its history.
+    pub fn has_own_history(&self, node: usize) -> bool {
+        self.nodes[node].client_kind() == Some(ClientKind::OwnHistory)
+    }
+
     /// Whether `node` is a client whose own code checks what it sees. Such a client is never
     /// restarted for its final calls. Its input ends after these, and it must then exit with 0.
     pub fn is_self_checking(&self, node: usize) -> bool {
-        let node = &self.nodes[node];
-        matches!(node.role, Role::Client | Role::Script)
-            && (node.program.is_closure() || self.object.is_none())
+        matches!(
+            self.nodes[node].client_kind(),
+            Some(ClientKind::SelfChecking | ClientKind::Script)
+        )
     }
 
     /// The indices of the nodes whose threads are preempted: the servers, or the clients of a

@@ -37,11 +37,12 @@
 //! | module | contents |
 //! |---|---|
 //! | `file`, `options`, `date`, `template`, `targets`, `overrides` | the definition of a cluster |
-//! | `program`, `tasks`, `nodes`, `cluster` | that definition, once it is checked |
+//! | `program`, `tasks`, `nodes`, `cluster` | the checked definition, with its kinds of client |
 //! | `revision`, `workload`, `faults`, `permanent`, `plan`, `stored_plan` | what a seed draws |
 //! | `properties`, `invariant`, `closures`, `assertions` | what must hold, and nodes' reports |
 //! | `host`, `setup` | the programs and their folders |
-//! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
+//! | `traffic`, `run`, `recovery` | a run's record, and the clients that it leaves unserved |
+//! | `simulation` | the event loop, with its phases, its machines and its control runs |
 //! | `history`, `verdict` | what a run shows |
 //! | `statistics`, `evidence`, `summary` | a range of seeds: its counts, its verdict, its words |
 //! | `shrink`, `regressions`, `trace` | counterexamples |
@@ -129,6 +130,17 @@ pub const SUBFOLDER: &str = "clusters";
 /// The format of a shard's file.
 pub const SHARD_FORMAT: Format = Format { key: "cluster_shard_version", version: 1 };
 
+/// Whether a test has one round: threads are preempted in a run that has only its final calls.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TestKind {
+    /// The test has a load, or no preemptions.
+    Ordinary,
+    /// The test has one round, in which the threads of the servers are preempted.
+    OneRoundOfServers,
+    /// The test has one round and no server, so the threads of the clients are preempted.
+    OneRoundOfClients,
+}
+
 /// The test of a cluster: its nodes, and how they are run.
 pub struct Test {
     pub cluster: Cluster,
@@ -176,9 +188,14 @@ impl Test {
         values
     }
 
-    /// Whether threads are preempted in a run that has only its final calls, as a single node has.
-    fn is_one_round(&self) -> bool {
-        self.cluster.has_preemptions && self.settings.rate == 0.0
+    fn kind(&self) -> TestKind {
+        if !self.cluster.has_preemptions || self.settings.rate != 0.0 {
+            TestKind::Ordinary
+        } else if self.cluster.servers().is_empty() {
+            TestKind::OneRoundOfClients
+        } else {
+            TestKind::OneRoundOfServers
+        }
     }
 
     /// The behaviours of the test's revision.

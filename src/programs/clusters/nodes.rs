@@ -53,15 +53,41 @@ pub struct Server {
     pub upgrade: Option<Program>,
 }
 
+/// Who chooses the calls of a client, and who checks their results.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ClientKind {
+    /// The client makes the calls of the workload, which it reads from its standard input. A judge
+    /// checks its answers.
+    Judged,
+    /// The client gets its calls in the same way, but its own code checks what it sees. It is a
+    /// closure, or its cluster has no object.
+    SelfChecking,
+    /// The client chooses its own calls, and prints their invocations and responses.
+    OwnHistory,
+    /// The client gets no calls. Its closure runs once, and begins and ends faults.
+    Script,
+}
+
+impl ClientKind {
+    /// The kind of the clients in a `group` of `file`.
+    fn of(group: &Group, file: &File) -> ClientKind {
+        let is_closure = group.closure || matches!(group.command, file::Command::Closure { .. });
+        if group.own_history == Some(true) {
+            ClientKind::OwnHistory
+        } else if group.script {
+            ClientKind::Script
+        } else if is_closure || file.object.is_none() {
+            ClientKind::SelfChecking
+        } else {
+            ClientKind::Judged
+        }
+    }
+}
+
 /// The part that a node plays in a test.
 pub enum Role {
     Server(Server),
-    /// A client that makes the calls of the workload, which it reads from its standard input.
-    Client,
-    /// A client that chooses its own calls, and prints their invocations and responses.
-    ClientWithHistory,
-    /// A client that gets no calls. Its closure runs once, and begins and ends faults.
-    Script,
+    Client(ClientKind),
     /// A machine that runs tasks on demand, and has no command of its own.
     Tasks,
 }
@@ -88,6 +114,10 @@ pub struct Node {
 impl Node {
     pub fn server(&self) -> Option<&Server> {
         if let Role::Server(server) = &self.role { Some(server) } else { None }
+    }
+
+    pub fn client_kind(&self) -> Option<ClientKind> {
+        if let Role::Client(kind) = self.role { Some(kind) } else { None }
     }
 
     pub fn joins_at(&self) -> Option<Time> {
@@ -195,25 +225,22 @@ impl Member<'_> {
         Host { name: self.name, address: self.address, number: self.index + 1 }
     }
 
-    fn role(&self, servers: &[&str], placeholders: &mut Placeholders) -> Result<Role, String> {
-        let Some(Group { ready, after, on_exit, joins_at, upgrade, own_history, .. }) = self.group
-        else {
-            return Ok(Role::Tasks);
-        };
-        let is_script = self.group.is_some_and(|group| group.script);
-        if is_script
-            && self.group.is_some_and(|it| !matches!(it.command, file::Command::Closure { .. }))
-        {
+    fn role(
+        &self,
+        file: &File,
+        servers: &[&str],
+        placeholders: &mut Placeholders,
+    ) -> Result<Role, String> {
+        let Some(group) = self.group else { return Ok(Role::Tasks) };
+        let Group { ready, after, on_exit, joins_at, upgrade, own_history, .. } = group;
+        if group.script && !matches!(group.command, file::Command::Closure { .. }) {
             return Err("only a closure of a `#[test]` can be a `script`".into());
         } else if !self.is_server && (joins_at.is_some() || upgrade.is_some()) {
             return Err("`joins-at` and `upgrade` are only for servers".into());
+        } else if !self.is_server && (ready.is_some() || after.is_some() || on_exit.is_some()) {
+            return Err("`ready`, `after` and `on-exit` are only for servers".into());
         } else if !self.is_server {
-            return match ready.is_some() || after.is_some() || on_exit.is_some() {
-                true => Err("`ready`, `after` and `on-exit` are only for servers".into()),
-                false if *own_history == Some(true) => Ok(Role::ClientWithHistory),
-                false if is_script => Ok(Role::Script),
-                false => Ok(Role::Client),
-            };
+            return Ok(Role::Client(ClientKind::of(group, file)));
         } else if own_history.is_some() {
             return Err("`own-history` is only for clients".into());
         }
@@ -257,7 +284,7 @@ impl Member<'_> {
         let mut node = Node {
             name: self.name.to_owned(),
             address: self.address,
-            role: self.role(above, values)?,
+            role: self.role(file, above, values)?,
             program: Program::default(),
             group: above.len() - self.index,
             setup: None,

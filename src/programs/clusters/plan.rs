@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_support::small::SmallMap;
 use serde_json::Value;
 
-use super::cluster::{Cluster, Role};
+use super::cluster::Cluster;
 use super::faults::{self, Fault};
 use super::permanent;
 use super::workload::Workload;
@@ -182,7 +182,7 @@ impl Plan {
     pub fn is_valid(&self, cluster: &Cluster) -> bool {
         let is_valid_call = |call: &PlannedCall| {
             self.extra.clients.contains(&call.client)
-                && matches!(cluster.nodes[call.client].role, Role::Client)
+                && cluster.is_driven(call.client)
                 && call.time <= self.duration
                 && call.request["f"].is_string()
         };

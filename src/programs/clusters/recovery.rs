@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seedbed_support::small::SmallSet;
 
-use super::cluster::{Cluster, Role};
+use super::cluster::Cluster;
 use super::properties::SERVES_CALLS;
 use super::run::{Call, Run};
 use crate::harness::front_end::Setting;
@@ -126,15 +126,17 @@ pub fn outages(
     start: Start,
     is_excused: &dyn Fn(usize) -> bool,
 ) -> Vec<Outage> {
-    let has_history = |it: &usize| matches!(cluster.nodes[*it].role, Role::ClientWithHistory);
-    let of_own = cluster.clients().filter(|client| has_history(client) && !is_excused(*client));
+    let of_own =
+        cluster.clients().filter(|client| cluster.has_own_history(*client) && !is_excused(*client));
     let groups = groups_of_own_calls(run, &Vec::from_iter(of_own));
     let of_own = groups.iter().filter_map(|group| last_own_failure(cluster, run, start, group));
     let outage = |index: usize| {
         let last = &run.calls[index];
-        let is_like = |call: &Call| call.function() == last.function() || has_history(&call.client);
+        let is_like = |call: &Call| {
+            call.function() == last.function() || cluster.has_own_history(call.client)
+        };
         // A client gets to these final calls only after others have shown that it can be served.
-        let is_follow_up = !has_history(&last.client)
+        let is_follow_up = !cluster.has_own_history(last.client)
             && (matches!(last.function(), "cas" | "dequeue")
                 || last.writes() && cluster.each_takes_writes);
         let mut earlier = run.calls.iter().filter(|it| is_follow_up || it.client == last.client);

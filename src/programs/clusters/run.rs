@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::closures::Panic;
-use super::cluster::{Cluster, Role};
+use super::cluster::Cluster;
 use super::faults::Fault;
 use super::traffic::Traffic;
 use crate::harness::aim::Hit;
@@ -345,8 +345,8 @@ impl Run {
     /// The index from which the calls are closing calls: the writes that follow all final reads,
     /// and the reads that are to show such a write.
     pub fn closing_calls(&self, cluster: &Cluster) -> usize {
-        let is_driven = |call: &Call| matches!(cluster.nodes[call.client].role, Role::Client);
-        let is_closing = |call: &Call| call.is_final() && call.writes() && is_driven(call);
+        let is_closing =
+            |call: &Call| call.is_final() && call.writes() && cluster.is_driven(call.client);
         self.calls.iter().position(is_closing).unwrap_or(self.calls.len())
     }
 

@@ -8,6 +8,7 @@ mod aimed;
 mod backoff;
 mod clients;
 mod contacts;
+mod control_runs;
 mod core_file;
 mod coverage;
 mod final_calls;
@@ -18,12 +19,16 @@ mod links;
 mod logs;
 mod machines;
 mod oracles;
+mod pending;
 mod preemptions;
 mod published;
+mod readiness;
+mod recovery;
 mod script;
 mod stacks;
 mod tasks;
 
+pub use control_runs::execute;
 pub use core_file::write_core;
 pub use stacks::take_stacks;
 
@@ -33,26 +38,23 @@ use std::path::Path;
 
 use seedbed_supervisor::disk::Uncovered;
 use seedbed_supervisor::local::{Coverage, OutsideFiles, Tracer, with_tracer};
-use seedbed_supervisor::network::Packet;
 use seedbed_support::digest::Digest;
 use seedbed_support::small::SmallMap;
 
 use super::Test;
-use super::closures::Action;
 use super::cluster::Cluster;
 use super::faults::Fault;
 use super::host::{self, Commands};
 use super::plan::{Plan, PlannedCall};
-use super::recovery::{self, CLIENT_STARTUP, Outage};
+use super::recovery::CLIENT_STARTUP;
 use super::run::{Event, Run, TimedEvent, Timestamp};
-use super::tasks::TaskId;
 use crate::harness::aim::Aimer;
 use crate::harness::outside::Outside;
 use crate::harness::queue::{Due, EventQueue};
 use crate::harness::scratch;
 use crate::harness::settings::Nemesis;
 use crate::harness::test::Execution;
-use crate::harness::time::{MILLISECOND, SECOND, Time};
+use crate::harness::time::{MILLISECOND, Time};
 use crate::harness::verdict::Stop;
 
 use clients::Client;
@@ -61,15 +63,10 @@ use final_calls::FinalCalls;
 use life::Life;
 use links::Links;
 use machines::Machine;
+use pending::Pending;
 use published::Published;
+use recovery::Recovery;
 use tasks::Undos;
-
-/// The time after the recovery in which open calls may still end, and clients with their own
-/// history must exit.
-const LAST_CALLS: Time = 10 * SECOND;
-
-/// The time after the load for which the recovery waits for an `undo` that fails.
-const UNDO_WAIT: Time = 30 * SECOND;
 
 /// The time after which a run looks again whether what it waits for has ended.
 const POLL_INTERVAL: Time = 100 * MILLISECOND;
@@ -89,93 +86,6 @@ enum Phase {
     Ending {
         deadline: Time,
     },
-}
-
-/// An event that is yet to happen.
-enum Pending {
-    Start {
-        node: usize,
-    },
-    /// The time has come for a server that joins during the load.
-    Join {
-        node: usize,
-    },
-    /// The time is over in which a server had to get ready.
-    ReadyTimeout {
-        node: usize,
-    },
-    /// All servers are ready, and have had time to end their first boot.
-    EndOfBoot,
-    /// A node's processes take a step.
-    Wake {
-        node: usize,
-    },
-    /// A timer of the node's TCP is due.
-    Timer {
-        node: usize,
-    },
-    Arrival {
-        node: usize,
-        packet: Packet,
-    },
-    /// The time has come for the call with the index `index` in the plan.
-    Call {
-        index: usize,
-    },
-    /// The preemption with the index `index` in the plan becomes pending at its node.
-    Preemption {
-        index: usize,
-    },
-    /// The fault with the index `index` in the plan begins.
-    FaultBegins {
-        index: usize,
-    },
-    /// The fault with the index `index` ends. The indices of the faults that are aimed at points
-    /// follow those of the plan.
-    FaultEnds {
-        index: usize,
-    },
-    /// An action of the script takes effect, after the packets that the script has sent before it.
-    Script {
-        action: Action,
-        requested: Time,
-    },
-    /// The time may be over in which the script had to return.
-    ScriptTimeout {
-        node: usize,
-    },
-    /// A client goes on with its backlog.
-    Continue {
-        client: usize,
-    },
-    /// The time is over in which the task of the machine `node` had to exit.
-    TaskTimeout {
-        node: usize,
-    },
-    /// The `undo` of a fault, which has failed, runs again.
-    UndoRetry {
-        task: TaskId,
-    },
-    /// A client makes its current final call again.
-    FinalCallRetry {
-        client: usize,
-    },
-    /// The time is over in which a client's final call had to be served.
-    FinalCallTimeout {
-        client: usize,
-    },
-    /// The time is over in which a client had to exit after the end of its input.
-    ExitTimeout {
-        client: usize,
-    },
-    /// The next round of final calls begins, if the clients with their own history have exited.
-    FinalRound,
-    /// The load is over, and the recovery begins if the commands of the user's faults have ended.
-    EndOfLoad,
-    FinalPhase,
-    /// The time for the last calls, or for the servers to settle, is over. This event only advances
-    /// the clock.
-    Deadline,
 }
 
 /// The state of a cluster's run while its plan is executed.
@@ -208,14 +118,7 @@ struct Simulation<'a> {
     coverage: BTreeMap<usize, Coverage>,
     /// The server that was the last to log that it is the leader, unless it has stopped since.
     logged_leader: Option<usize>,
-    /// The time from the end of the load and of all faults to the final calls.
-    recovery: Time,
-    /// The time from which the recovery and the timeouts of readiness count at the earliest.
-    calm: Time,
-    /// The last restart of a server that has stopped only after its fault had ended.
-    late_restart: Option<Time>,
-    /// When the last server that a fault has restarted has got ready.
-    end_of_restarts: Time,
+    recovery: Recovery,
     final_calls: FinalCalls,
     phase: Phase,
     now: Time,
@@ -235,57 +138,6 @@ struct Simulation<'a> {
     made: Vec<PlannedCall>,
     /// What the run has cost so far: the steps of all nodes, plus a surcharge for each start.
     work: u64,
-}
-
-/// Executes a plan. No process and no folder is left when this returns.
-pub fn execute(test: &Test, commands: &Commands, plan: &Plan) -> Result<Execution<Test>, String> {
-    let (mut execution, outages) = simulate(test, commands, plan, test.cluster.recovery)?;
-    let has_load = execution.run.events.iter().any(|timed| timed.event == Event::LoadBegins);
-    // A server that fails after a fault in its first boot may be unable to start at all.
-    if !has_load
-        && matches!(execution.stop, Some(Stop::Violated(_)))
-        && !execution.plan.aims.faults.is_empty()
-    {
-        let (control, _) = simulate(test, commands, &plan.without_load(plan.seed), 0)?;
-        execution.work += control.work;
-        execution.stop =
-            control.stop.filter(|it| matches!(it, Stop::Unusable(_))).or(execution.stop);
-    }
-    let mut outage = outages.iter().find(|outage| outage.was_served);
-    // A client that was never served may be wrong itself. A run without load and faults tells.
-    if outage.is_none() && !execution.run.unserved.is_empty() && !outages.is_empty() {
-        let mut calm = plan.without_load(plan.seed.wrapping_add(1));
-        calm.extra.clients.retain(|client| Some(*client) != test.cluster.script());
-        let (control, _) = simulate(test, commands, &calm, 0)?;
-        execution.work += control.work;
-        let is_served = |outage: &&Outage| {
-            let failed = &execution.run.calls[outage.call];
-            let mut calls = control.run.calls.iter().filter(|call| call.client == failed.client);
-            calls.any(|call| call.function() == failed.function() && call.has_succeeded())
-        };
-        outage = outages.iter().find(is_served);
-    }
-    if let Some(outage) = outage {
-        let violation = recovery::violation(&test.cluster, &execution.run, outage);
-        execution.stop = Some(Stop::Silent(violation));
-    }
-    Ok(execution)
-}
-
-/// Makes the run of a plan, with this time for the `recovery`. Also returns the clients that are
-/// not served at its end, if that may be a violation.
-fn simulate(
-    test: &Test,
-    commands: &Commands,
-    plan: &Plan,
-    recovery: Time,
-) -> Result<(Execution<Test>, Vec<Outage>), String> {
-    with_simulation(test, commands, plan, |simulation, folder| {
-        let mut simulation = Simulation { recovery, ..simulation };
-        let result = simulation.run_to_end().and_then(|()| simulation.outages());
-        let (outages, stop) = result.map_or_else(|stop| (Vec::new(), Some(stop)), |it| (it, None));
-        (simulation.finish(stop, folder), outages)
-    })
 }
 
 /// Calls `work` with a new simulation of `plan`, and with the folder of its run. If that run has
@@ -344,10 +196,7 @@ impl<'a> Simulation<'a> {
             undos: Undos::default(),
             coverage: BTreeMap::new(),
             logged_leader: None,
-            recovery: test.cluster.recovery,
-            calm: 0,
-            late_restart: None,
-            end_of_restarts: 0,
+            recovery: Recovery::new(test.cluster.recovery),
             final_calls: FinalCalls::default(),
             phase: Phase::Startup,
             now: 0,
@@ -428,18 +277,7 @@ impl<'a> Simulation<'a> {
             Pending::FinalRound => self.begin_rounds(),
             Pending::EndOfLoad if self.plan.extra.is_cut => self.queue.clear(),
             Pending::EndOfLoad => self.begin_recovery(),
-            // An `undo` that has succeeded meanwhile begins the recovery anew.
-            Pending::FinalPhase
-                if let Some(recovered) = self.run.last_undo.map(|it| it + self.recovery)
-                    && recovered > self.now =>
-            {
-                self.schedule(recovered, Pending::FinalPhase);
-            }
-            Pending::FinalPhase => {
-                self.record(Event::FinalPhase);
-                self.end_by(self.now + LAST_CALLS);
-                self.begin_final_calls()?;
-            }
+            Pending::FinalPhase => self.end_recovery()?,
             Pending::Deadline => {}
         }
         Ok(())
@@ -481,119 +319,12 @@ impl<'a> Simulation<'a> {
         self.schedule(origin + plan.duration, Pending::EndOfLoad);
     }
 
-    /// Begins the recovery as soon as neither the script nor a command of a fault is running, and
-    /// no `undo` is needed.
-    fn begin_recovery(&mut self) {
-        let is_patient = self.now < self.undo_deadline();
-        self.phase = Phase::Recovery;
-        if self.is_script_running()
-            || self.has_running_commands()
-            || is_patient && self.undos.owed(false).next().is_some()
-        {
-            self.schedule(self.now + POLL_INTERVAL, Pending::EndOfLoad);
-            return;
-        }
-        self.calm = self.calm.max(self.end_of_backoff().unwrap_or(0));
-        self.schedule_end_of_recovery();
-    }
-
-    /// Begins the recovery of a test without a final phase anew, after a late `undo`. In other
-    /// tests, [`Pending::FinalPhase`] postpones itself.
-    fn restart_recovery(&mut self) {
-        if matches!(self.phase, Phase::Ending { .. })
-            && !self.test.has_final_phase()
-            && self.test.behaviours().late_undo_restarts_recovery
-        {
-            self.schedule_end_of_recovery();
-        }
-    }
-
-    fn schedule_end_of_recovery(&mut self) {
-        let recovered = self.now.max(self.calm) + self.recovery;
-        if self.test.has_final_phase() {
-            self.schedule(recovered, Pending::FinalPhase);
-        } else {
-            self.end_by(recovered + LAST_CALLS);
-        }
-        // The servers may fail after the script's last action, although no client is left.
-        if self.cluster.has_only_script() {
-            self.final_calls.settled = self.final_calls.settled.max(recovered);
-            self.schedule(recovered, Pending::Deadline);
-        }
-    }
-
-    fn end_by(&mut self, deadline: Time) {
-        self.phase = Phase::Ending { deadline };
-        self.schedule(deadline, Pending::Deadline);
-    }
-
-    /// The time up to which an `undo` that fails is repeated in any case.
-    fn undo_deadline(&self) -> Time {
-        self.run.origin + self.plan.duration + UNDO_WAIT
-    }
-
-    /// Whether both the recovery and the wait for an `undo` are over.
-    fn are_undos_given_up(&self) -> bool {
-        matches!(self.phase, Phase::Ending { deadline } if self.now + LAST_CALLS >= deadline)
-            && self.now >= self.undo_deadline()
-    }
-
     fn has_ended(&self) -> bool {
         let Phase::Ending { deadline } = self.phase else { return false };
         (self.now >= deadline || self.are_clients_done())
             && self.final_calls.are_done()
             && self.now >= self.final_calls.settled
             && self.machines.iter().all(|machine| machine.ready_timeout.is_none())
-    }
-
-    /// The clients that are not served at the end of the run, if that may be a violation. Fails if
-    /// a refused system call may be the cause, or an `undo` that has never worked.
-    fn outages(&mut self) -> Result<Vec<Outage>, Stop> {
-        let is_checked = self.test.behaviours().checks_recovery
-            && !self.cluster.may_stay_unavailable
-            && !self.plan.extra.is_cut
-            && self.killed_nodes().len() <= self.cluster.may_stay_down;
-        let is_excused = |client| self.is_excused(client);
-        let actual = recovery::Start {
-            end_of_faults: self.run.end_of_faults(),
-            ready: self.end_of_restarts,
-        };
-        // A client with its own history knows neither of a slow restart, nor of a fault whose
-        // `command` or `undo` outlasts the load.
-        let mut assumed = recovery::Start { ready: 0, ..actual };
-        if self.test.behaviours().excuses_late_commands {
-            let end_of_load = self.run.origin + self.plan.duration;
-            assumed.end_of_faults = actual.end_of_faults.map(|end| end.min(end_of_load));
-        }
-        let [outages, assumed_outages] = [actual, assumed].map(|start| match is_checked {
-            true => recovery::outages(self.cluster, &self.run, start, &is_excused),
-            false => Vec::new(),
-        });
-        let early = if outages.is_empty() { assumed_outages.first() } else { None };
-        self.run.impatient = early.map(|outage| self.run.calls[outage.call].client);
-        let mut machines = Vec::new();
-        if !self.plan.extra.is_cut {
-            let owed = self.undos.owed(!outages.is_empty());
-            machines.extend(owed.map(|undo| self.cluster.tasks.all[undo.0].node));
-        }
-        self.run.not_undone = machines.first().copied();
-        if let Some(machine) = machines.iter().find(|it| !self.undos.has_worked_on(**it))
-            && !outages.is_empty()
-        {
-            return Err(Stop::Incomplete(format!(
-                "the `undo` of `{}` never exits with 0, and the cluster does not serve its calls",
-                self.cluster.name_of(*machine)
-            )));
-        }
-        if outages.iter().any(|it| it.was_served) {
-            for node in 0..self.machines.len() {
-                self.fail_if_unsupported(node, "may be why calls are not served")?;
-            }
-        }
-        if !outages.is_empty() && !self.run.calls.iter().any(|call| call.has_succeeded()) {
-            self.fail_if_retrying()?;
-        }
-        Ok(outages)
     }
 
     fn finish(mut self, stop: Option<Stop>, folder: &Path) -> Execution<Test> {

@@ -7,7 +7,7 @@ use seedbed_support::digest::digest_of;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cluster::Role;
+use super::cluster::{ClientKind, Role};
 use super::faults::Fault;
 use super::host::Commands;
 use super::run::Event;
@@ -105,9 +105,11 @@ impl Incidents {
                 Event::Exit { node, is_requested: true, .. } => count(Incident::Stopped, &[node]),
                 Event::Exit { node, .. } => match cluster.nodes[node].role {
                     Role::Server(_) => count(Incident::Exited, &[node]),
-                    Role::Client => count(Incident::Left, &[node]),
+                    Role::Client(ClientKind::Judged | ClientKind::SelfChecking) => {
+                        count(Incident::Left, &[node])
+                    }
                     Role::Tasks => count(Incident::FailedTasks, &[node]),
-                    _ => {}
+                    Role::Client(ClientKind::OwnHistory | ClientKind::Script) => {}
                 },
                 Event::Publishes { node, .. } if holds && !test.invariants.is_empty() => {
                     count(Incident::Publishers, &[node]);

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use seedbed_support::small::{SmallSet, by_insertion};
 
 use super::Test;
-use super::cluster::Role;
 use super::faults::Fault;
 use super::run::{Call, Event, Run, TimedEvent};
 use crate::harness::verdict::{Outcome, Skip, Stop, Verdict, Violation, unavailability};
@@ -44,7 +43,7 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
 /// The verdict on the calls of a run that has not ended early.
 fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
     let is_counted = |call: &&Call| {
-        let is_driven = matches!(test.cluster.nodes[call.client].role, Role::Client);
+        let is_driven = test.cluster.is_driven(call.client);
         !(test.behaviours().has_final_rounds && call.is_final() && is_driven)
     };
     let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
@@ -156,7 +155,7 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     let served = SmallSet::from_iter(finals().flat_map(subjects));
     let readers = SmallSet::from_iter(finals().map(|call| call.client));
     let is_unserved = |call: &&Call| {
-        let has_history = matches!(test.cluster.nodes[call.client].role, Role::ClientWithHistory);
+        let has_history = test.cluster.has_own_history(call.client);
         let is_served = readers.contains(&call.client)
             && (!test.behaviours().has_final_rounds
                 || subjects(call).all(|it| served.contains(&it)));

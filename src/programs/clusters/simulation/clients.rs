@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Map, Value, json};
 
 use super::{Pending, Phase, Progress, Simulation};
-use crate::clusters::cluster::Role;
 use crate::clusters::plan::PlannedCall;
 use crate::clusters::run::{Call, End};
 use crate::clusters::workload::Workload;
@@ -60,12 +59,6 @@ impl Simulation<'_> {
         self.clients.get_mut(&node).expect("only the clients of the plan are started")
     }
 
-    /// Whether `node` is a client that gets the calls of the workload, and has no history of its
-    /// own.
-    pub(super) fn is_driven(&self, node: usize) -> bool {
-        matches!(self.cluster.nodes[node].role, Role::Client)
-    }
-
     /// The number of the client `node` as a process of the history. Clients count from 1, in the
     /// order of the cluster file.
     fn first_process(&self, node: usize) -> usize {
@@ -77,7 +70,7 @@ impl Simulation<'_> {
         if !self.plan.pins_clients {
             let is_lock = self.test.workload.as_ref().is_some_and(Workload::is_lock);
             let can_call = |(node, state): &(&usize, &Client)| {
-                self.is_driven(**node)
+                self.cluster.is_driven(**node)
                     && self.is_running(**node)
                     && state.open.is_empty()
                     && (!is_lock || request["f"] == state.next_call_of_lock())
@@ -142,8 +135,11 @@ impl Simulation<'_> {
         if outcome == Outcome::Ok {
             self.note_success(node, since);
         }
-        let time =
-            if is_final && self.is_driven(node) { self.end_final_call(index) } else { self.now };
+        let time = if is_final && self.cluster.is_driven(node) {
+            self.end_final_call(index)
+        } else {
+            self.now
+        };
         if !self.client(node).backlog.is_empty() {
             self.schedule(time, Pending::Continue { client: node });
         }
@@ -174,13 +170,13 @@ impl Simulation<'_> {
             .map_err(|_| "that is no JSON object: other output belongs on standard error")?;
         let (kind, named) = (fields.remove("type").unwrap_or_default(), fields.remove("process"));
         fields.remove("time");
-        let process = match named.filter(|_| !self.is_driven(node)) {
+        let process = match named.filter(|_| !self.cluster.is_driven(node)) {
             Some(name) => self.process_named(node, &name)?,
             None => self.first_process(node),
         };
         let open = self.client(node).open.get(&process).copied();
         let outcome = match kind.as_str() {
-            Some("invoke") if self.is_driven(node) => {
+            Some("invoke") if self.cluster.is_driven(node) => {
                 return Err(self.cluster.front_end.spell(
                     "only a client with `own-history = true` prints invocations",
                     "only a client of `own_history` prints invocations",
@@ -203,7 +199,7 @@ impl Simulation<'_> {
         let has_result = RETURNING.contains(&self.run.calls[call].function());
         if outcome == Outcome::Ok
             && has_result
-            && self.is_driven(node)
+            && self.cluster.is_driven(node)
             && !fields.contains_key("value")
         {
             return Err("its call needs a `value`, which may be null");
@@ -226,7 +222,7 @@ impl Simulation<'_> {
     pub(super) fn are_clients_done(&self) -> bool {
         self.clients.iter().all(|(node, client)| {
             let is_idle = client.open.is_empty() && client.backlog.is_empty();
-            !self.machines[*node].life.is_up() || self.is_driven(*node) && is_idle
+            !self.machines[*node].life.is_up() || self.cluster.is_driven(*node) && is_idle
         })
     }
 
@@ -234,7 +230,7 @@ impl Simulation<'_> {
     /// to buffer its output, and notes the first client that has not exited.
     pub(super) fn check_own_histories(&mut self) -> Progress {
         for &node in &self.plan.extra.clients {
-            if !matches!(self.cluster.nodes[node].role, Role::ClientWithHistory) {
+            if !self.cluster.has_own_history(node) {
                 continue;
             }
             let updates = self.run.calls.iter().filter(|call| {
@@ -257,8 +253,8 @@ impl Simulation<'_> {
     /// Fails for a client that has been silent, unless a fault may be the reason.
     pub(super) fn check_that_clients_print(&mut self) -> Progress {
         let is_silent = |node: &&usize| {
-            let has_work =
-                !self.is_driven(**node) || self.run.calls.iter().any(|it| it.client == **node);
+            let has_work = !self.cluster.is_driven(**node)
+                || self.run.calls.iter().any(|it| it.client == **node);
             // A closure that takes no step makes the run vacuous.
             has_work
                 && !self.clients[*node].has_printed

@@ -9,6 +9,7 @@ use seedbed_supervisor::local::Coverage;
 use seedbed_support::small::by_insertion;
 
 use super::{Phase, Progress, Simulation, Test, with_simulation};
+use crate::clusters::TestKind;
 use crate::clusters::host::Commands;
 use crate::clusters::plan::Plan;
 use crate::harness::aim::Aims;
@@ -29,7 +30,10 @@ const WORK_MAX: u64 = 2_000;
 impl Test {
     /// The number of the stage from which `seed` draws its preemptions.
     pub(in crate::clusters) fn stage_of(&self, seed: u64) -> usize {
-        if self.is_one_round() { stages::of_seed(seed) } else { 0 }
+        match self.kind() {
+            TestKind::Ordinary => 0,
+            TestKind::OneRoundOfServers | TestKind::OneRoundOfClients => stages::of_seed(seed),
+        }
     }
 
     /// What the coverage runs up to this `stage` have found. The first call makes these runs.
@@ -97,8 +101,13 @@ impl Test {
             })?;
         covering.coverage = coverage;
         covering.busy_loops = busy_loops;
-        covering.is_cut |= is_open && self.is_one_round();
-        Ok(is_within_limits && self.is_one_round())
+        match self.kind() {
+            TestKind::Ordinary => Ok(false),
+            TestKind::OneRoundOfServers | TestKind::OneRoundOfClients => {
+                covering.is_cut |= is_open;
+                Ok(is_within_limits)
+            }
+        }
     }
 }
 

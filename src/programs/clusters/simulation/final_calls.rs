@@ -101,7 +101,8 @@ impl Simulation<'_> {
     pub(super) fn begin_final_calls(&mut self) -> Progress {
         let Some(workload) = &self.test.workload else { return Ok(()) };
         self.clients.values_mut().for_each(|client| client.backlog.clear());
-        let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].life.is_up();
+        let is_up =
+            |node: &usize| self.cluster.is_driven(*node) && self.machines[*node].life.is_up();
         let clients = Vec::from_iter(self.plan.extra.clients.iter().copied().filter(is_up));
         let has_rounds = self.test.behaviours().has_final_rounds;
         let count = if has_rounds { usize::MAX } else { workload.final_readers() };
@@ -222,7 +223,7 @@ impl Simulation<'_> {
     /// Whether a client with its own history is still running.
     fn is_any_history_recorded(&self) -> bool {
         let is_running = |node: &usize| self.machines[*node].life.is_up();
-        self.plan.extra.clients.iter().any(|it| !self.is_driven(*it) && is_running(it))
+        self.plan.extra.clients.iter().any(|it| !self.cluster.is_driven(*it) && is_running(it))
     }
 
     /// Whether the final dequeues have reached the value of a final enqueue.
@@ -268,7 +269,9 @@ impl Simulation<'_> {
             FinalCall::Cas { .. } => {
                 is_left_out
                     || !of_load.any(|it| {
-                        it.function() == "cas" && it.has_succeeded() && self.is_driven(it.client)
+                        it.function() == "cas"
+                            && it.has_succeeded()
+                            && self.cluster.is_driven(it.client)
                     })
             }
             FinalCall::Dequeue => {

@@ -1,4 +1,4 @@
-//! Whether servers get ready and nodes stay up, and how a run ends if they don't.
+//! What follows the exit of a node, and the reasons with which a failed node ends a run.
 
 use seedbed_supervisor::Failure;
 use seedbed_supervisor::local::{Denial, Denied};
@@ -7,7 +7,7 @@ use super::life::Transition;
 use super::machines::Stdout;
 use super::{Pending, Phase, Progress, Simulation, Stop};
 use crate::clusters::closures::BEFORE_CLOSURE;
-use crate::clusters::cluster::Role;
+use crate::clusters::cluster::{ClientKind, Role};
 use crate::clusters::faults::Fault;
 use crate::clusters::file::OnExit;
 use crate::clusters::properties::{CHECKS_PASS, RECOVERS};
@@ -49,123 +49,6 @@ fn advice_on_start(failure: &Failure, front_end: FrontEnd) -> String {
 }
 
 impl Simulation<'_> {
-    /// Schedules the timeout by which a server must be ready, unless one is pending.
-    pub(super) fn await_readiness(&mut self, node: usize) {
-        let server = self.cluster.nodes[node].server();
-        if let Some(server) = server.filter(|_| self.machines[node].ready_timeout.is_none()) {
-            // Faults may keep a restarted server from getting ready.
-            let calm = match self.phase {
-                Phase::Load => self.run.origin + self.plan.duration,
-                _ => self.now.max(self.calm),
-            };
-            let due = self.schedule(calm + server.timeout, Pending::ReadyTimeout { node });
-            self.machines[node].ready_timeout = Some(due);
-        }
-    }
-
-    /// What a server has yet to do to be ready, such as `listen at port 80`; `None` if it is ready.
-    /// Only the server's first start must log the text of `ready`.
-    fn missing_readiness(&self, node: usize) -> Option<String> {
-        let (server, machine) = (self.cluster.nodes[node].server()?, &self.machines[node]);
-        let serves = |port: &u16| machine.interface.as_ref().is_some_and(|it| it.serves(*port));
-        let port = server.port.filter(|port| !serves(port));
-        let text = server.log.as_ref().filter(|_| !machine.has_logged_readiness);
-        port.map(|port| format!("listen at port {port}"))
-            .or_else(|| Some(format!("log \"{}\"", text?)))
-            .or_else(|| {
-                (server.port.is_none() && machine.stdout == Stdout::Libtest)
-                    .then(|| "begin its closure".to_owned())
-            })
-    }
-
-    pub(super) fn note_readiness(&mut self, node: usize) -> Progress {
-        if self.machines[node].ready_timeout.is_some() && self.missing_readiness(node).is_none() {
-            let timeout = self.machines[node].ready_timeout.take();
-            self.queue.cancel(timeout);
-            self.end_boot(node);
-            // A server that exits again and again gains no time by that.
-            if self.test.behaviours().awaits_restarts
-                && self.run.end_of_faults().max(self.late_restart)
-                    >= Some(self.machines[node].started)
-            {
-                self.end_of_restarts = self.now;
-            }
-            let is_first_time = !std::mem::replace(&mut self.machines[node].has_been_ready, true);
-            if self.phase == Phase::Startup && is_first_time {
-                self.start_next_servers()?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Notes each server that has its port, or else all its ports, only on a loopback address.
-    pub(super) fn note_servers_on_loopback(&mut self) {
-        if !self.test.behaviours().notes_obstacles {
-            return;
-        }
-        for node in self.cluster.servers() {
-            let port = self.cluster.nodes[node].server().and_then(|server| server.port);
-            let interface = self.machines[node].interface.as_ref();
-            let mut addresses = interface.map(|it| it.served_addresses()).unwrap_or_default();
-            addresses.retain(|address| port.is_none_or(|port| port == address.port()));
-            if addresses.iter().all(|address| address.ip().is_loopback()) {
-                self.run.on_loopback.extend(addresses.first().map(|address| (node, *address)));
-            }
-        }
-    }
-
-    /// Ends the run, because the time is over in which the server `node` had to get ready. A server
-    /// that awaits an `undo` gets more time, and need not get ready once the `undo` is given up.
-    pub(super) fn check_readiness(&mut self, node: usize) -> Progress {
-        if self.awaits_undo(node) {
-            self.machines[node].ready_timeout = None;
-            if !self.are_undos_given_up() {
-                self.await_readiness(node);
-            }
-            return Ok(());
-        }
-        let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
-        let calm = if self.is_script_running() { self.now } else { self.calm };
-        if self.now < calm + timeout {
-            let due = self.schedule(calm + timeout, Pending::ReadyTimeout { node });
-            self.machines[node].ready_timeout = Some(due);
-            return Ok(());
-        }
-        // After a fault in its first boot, a server may no longer log the text of a fresh start.
-        let machine = &mut self.machines[node];
-        if self.aimer.has_struck()
-            && machine.life.is_up()
-            && machine.starts > 1
-            && !std::mem::replace(&mut machine.has_logged_readiness, true)
-        {
-            self.note_readiness(node)?;
-            if self.machines[node].ready_timeout.is_none() {
-                return Ok(());
-            }
-        }
-        let missing = self.missing_readiness(node).unwrap_or_else(|| "stay up".to_owned());
-        let mut description = format!("does not {missing} within {} s", time::in_seconds(timeout));
-        let interface = self.machines[node].interface.as_ref();
-        let addresses = interface.map(|it| it.served_addresses()).unwrap_or_default();
-        let port = self.cluster.nodes[node].server().and_then(|server| server.port);
-        if let Some(other) = addresses.first()
-            && port.is_some_and(|port| addresses.iter().all(|it| it.port() != port))
-        {
-            description += &format!(", but at port {}", other.port());
-        }
-        self.fail_if_unsupported(node, &description)?;
-        Err(match self.phase {
-            Phase::Startup if !self.aimer.has_struck() => {
-                if let starts @ 2.. = self.machines[node].starts {
-                    description += &format!(", in {starts} starts");
-                }
-                self.unusable(node, &format!("never gets ready: it {description}"))
-            }
-            _ if self.machines[node].starts == 1 => self.violation(RECOVERS, node, &description),
-            _ => self.violation(RECOVERS, node, &format!("has restarted, and {description}")),
-        })
-    }
-
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let definition = &self.cluster.nodes[node];
         let how = failure.to_string();
@@ -177,13 +60,15 @@ impl Simulation<'_> {
         // A signal may reach a server that has been paused since its start.
         if self.machines[node].stdout == Stdout::Libtest && is_own && !is_requested {
             return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));
-        } else if matches!(definition.role, Role::Tasks) && is_own {
-            return self.end_task(node, Some(failure));
-        } else if matches!(definition.role, Role::Script) && *failure == Failure::Exited(0) {
-            return self.end_script(node);
-        } else if self.cluster.is_self_checking(node) && *failure == Failure::Exited(0) {
-            self.note_exit_of_client(node);
-            return Ok(());
+        }
+        match (&definition.role, failure) {
+            (Role::Tasks, _) if is_own => return self.end_task(node, Some(failure)),
+            (Role::Client(ClientKind::Script), Failure::Exited(0)) => return self.end_script(node),
+            (Role::Client(ClientKind::SelfChecking), Failure::Exited(0)) => {
+                self.note_exit_of_client(node);
+                return Ok(());
+            }
+            _ => {}
         }
         self.record(Event::Exit { node, how: how.clone(), is_requested });
         if !is_own {
@@ -197,7 +82,9 @@ impl Simulation<'_> {
             // A server may exit at its start because another one is not up yet.
             Role::Server(server) if server.on_exit == OnExit::Restart => OnExit::Restart,
             Role::Server(server) if self.is_exit_judged(node) => server.on_exit,
-            Role::ClientWithHistory if *failure == Failure::Exited(0) => OnExit::StayDown,
+            Role::Client(ClientKind::OwnHistory) if *failure == Failure::Exited(0) => {
+                OnExit::StayDown
+            }
             _ => OnExit::Fail,
         };
         match on_exit {
@@ -256,9 +143,13 @@ impl Simulation<'_> {
             return self.unusable(node, &format!("never gets ready: it {how}{advice}"));
         }
         // A client that fails before its first answer is probably wrong itself.
-        let is_judged = is_server
-            || self.cluster.is_self_checking(node)
-                && (is_closure || self.clients[&node].has_printed);
+        let is_judged = match definition.role {
+            Role::Server(_) => true,
+            Role::Client(ClientKind::SelfChecking | ClientKind::Script) => {
+                is_closure || self.clients[&node].has_printed
+            }
+            Role::Client(ClientKind::Judged | ClientKind::OwnHistory) | Role::Tasks => false,
+        };
         if !is_judged {
             self.unusable(node, &format!("is a client, and {how}"))
         } else if failure.is_resource_limit() {
@@ -288,7 +179,7 @@ impl Simulation<'_> {
             self.machines[node].life.change(Transition::Stop);
         } else {
             self.await_readiness(node);
-            self.late_restart = Some(self.now + RESTART_DELAY);
+            self.recovery.note_late_restart(self.now + RESTART_DELAY);
             self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
         }
     }

@@ -16,6 +16,7 @@ use super::life::{Life, Transition};
 use super::logs::Order;
 use super::tasks::Job;
 use super::{Due, Pending, Phase, Progress, Simulation, Stop, Test};
+use crate::clusters::TestKind;
 use crate::clusters::assertions;
 use crate::clusters::cluster::Role;
 use crate::clusters::faults::Fault;
@@ -244,10 +245,10 @@ impl Simulation<'_> {
     /// delay a thread, so that a report shows all that a race needs.
     fn has_jitter(&self) -> bool {
         let behaviours = self.test.behaviours();
-        behaviours.has_jitter
-            && !(behaviours.one_round_lacks_jitter
-                && self.test.is_one_round()
-                && self.cluster.servers().is_empty())
+        match self.test.kind() {
+            TestKind::OneRoundOfClients if behaviours.one_round_lacks_jitter => false,
+            _ => behaviours.has_jitter,
+        }
     }
 
     /// Starts a node, as far as its faults allow.
@@ -355,7 +356,7 @@ impl Simulation<'_> {
                 let job = self.machines[node].jobs.front_mut().filter(|_| !line.trim().is_empty());
                 job.into_iter().for_each(|job| line.clone_into(&mut job.last_line));
             }
-            _ => self.take_event(node, line)?,
+            Role::Client(_) => self.take_event(node, line)?,
         }
         Ok(())
     }

@@ -184,7 +184,7 @@ impl Simulation<'_> {
     /// client, its return is the run's only call.
     pub(super) fn end_script(&mut self, node: usize) -> Progress {
         self.machines[node].life.change(Transition::Leave);
-        self.calm = self.calm.max(self.now);
+        self.recovery.postpone_to(self.now);
         self.record(Event::ScriptEnds);
         self.end_scripted(&|_| true)?;
         if self.cluster.has_only_script() {
