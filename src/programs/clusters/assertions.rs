@@ -115,7 +115,8 @@ impl Output {
     }
 
     fn rewind(&mut self) -> io::Result<()> {
-        (self.position, self.unfinished) = (0, Vec::new());
+        self.position = 0;
+        self.unfinished = Vec::new();
         self.file.rewind()
     }
 

@@ -332,7 +332,8 @@ impl Cluster {
         let words = texts.flat_map(|text| text.split([' ', '=', ';', '\'', '"', '\n']));
         let names = words.filter_map(|word| match word.strip_prefix(CLUSTER_FOLDER) {
             Some(name) => Some(name.trim_start_matches('/')),
-            None => word.starts_with('.').then_some(word),
+            None if word.starts_with('.') => Some(word),
+            None => None,
         });
         let paths = names.map(|name| self.source.folder().join(name));
         paths.chain([self.source.path.clone()]).filter(|path| path.is_file()).collect()
@@ -394,10 +395,12 @@ impl Cluster {
     /// The indices of the nodes whose threads are preempted: the servers, or the clients of a
     /// cluster that has no server.
     pub fn preempted_nodes(&self) -> Range<usize> {
-        match self.has_preemptions {
-            false => 0..0,
-            true if self.servers().is_empty() => self.clients(),
-            true => self.servers(),
+        if !self.has_preemptions {
+            0..0
+        } else if self.servers().is_empty() {
+            self.clients()
+        } else {
+            self.servers()
         }
     }
 

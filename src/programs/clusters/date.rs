@@ -69,7 +69,9 @@ impl From<SystemTime> for Date {
 impl Display for Date {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (year, month, day) = days().nth((self.0 / DAY) as usize).ok_or(fmt::Error)?;
-        let (hour, minute, second) = (self.0 / 3_600 % 24, self.0 / 60 % 60, self.0 % 60);
+        let hour = self.0 / 3_600 % 24;
+        let minute = self.0 / 60 % 60;
+        let second = self.0 % 60;
         write!(f, "{year}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z")
     }
 }

@@ -27,7 +27,8 @@ fn compare<T: PartialEq>(
     describe: &dyn Fn(&T, Option<&T>) -> String,
 ) -> Option<Difference> {
     let index = lists[0].iter().zip(lists[1]).take_while(|(one, other)| one == other).count();
-    let [one, other] = lists.map(|list| list.get(index));
+    let one = lists[0].get(index);
+    let other = lists[1].get(index);
     let line = |own: Option<&T>, other| own.map_or("nothing more".into(), |it| describe(it, other));
     Some(Difference {
         time: one.into_iter().chain(other).map(time).min()?,
@@ -41,7 +42,8 @@ fn packet(
     Sent { time, link, packet, .. }: &Sent,
     other: Option<&Sent>,
 ) -> String {
-    let (bytes, others) = (packet.data(), other.map_or(&[][..], |other| other.packet.data()));
+    let bytes = packet.data();
+    let others = other.map_or(&[][..], |other| other.packet.data());
     let same = bytes.iter().zip(others).take_while(|(one, other)| one == other).count();
     let start = if bytes == others { 0 } else { same.saturating_sub(BYTES_BEFORE) };
     let what = match &packet.payload {
@@ -54,8 +56,8 @@ fn packet(
         Payload::Tcp { segment: Segment::Data { fin: true, .. }, .. } => "a FIN".to_owned(),
         _ => "a packet without data".to_owned(),
     };
-    let ([from, to], ports) =
-        (link.map(|it| cluster.name_of(it)), [packet.from, packet.to].map(|it| it.port()));
+    let [from, to] = link.map(|it| cluster.name_of(it));
+    let ports = [packet.from, packet.to].map(|it| it.port());
     format!("at {:.6} s, {from}:{} sends {to}:{} {what}", in_seconds(*time), ports[0], ports[1])
 }
 
@@ -68,12 +70,14 @@ pub fn first(cluster: &Cluster, one: &Run, other: &Run) -> Option<Vec<String>> {
         format!("at {:.6} s, {} logs: {text}", in_seconds(*time), cluster.name_of(*node))
     };
     let packets = [one, other].map(|run| &run.traffic.packets[..]);
-    let differences = [
+    let mut differences = vec![
         compare([&one.logs, &other.logs], |line| line.time, &log),
         compare([&one.calls, &other.calls], Call::last_time, &|it, _| listing::call(cluster, it)),
-        compare(packets, |sent| sent.time, &|own, other| packet(cluster, own, other))
-            .filter(|_| packets.iter().all(|packets| !packets.is_empty())),
     ];
+    if packets.iter().all(|packets| !packets.is_empty()) {
+        differences
+            .push(compare(packets, |sent| sent.time, &|own, other| packet(cluster, own, other)));
+    }
     Some(match differences.into_iter().flatten().min_by_key(|difference| difference.time) {
         Some(Difference { lines: [one, other], .. }) => {
             vec!["the first difference:".to_owned(), format!("- {one}"), format!("+ {other}")]

@@ -94,14 +94,17 @@ impl LeaderFault {
                 let sites = sites(cluster);
                 let own = sites.iter().position(|site| site.contains(&node))?;
                 let links = links_between(&sites, cluster, &|from, to| from == own || to == own);
-                return (!links.is_empty()).then_some(Fault::Partition(links));
+                if links.is_empty() {
+                    return None;
+                }
+                return Some(Fault::Partition(links));
             }
             LeaderFault::Pause => Fault::Pause(node),
             LeaderFault::Crash => Fault::Crash(node),
             LeaderFault::PowerLoss => Fault::PowerLoss(node),
             LeaderFault::Command(index) => Fault::Command { index, node },
         };
-        cluster.targets.nodes.contains(&node).then_some(fault)
+        if cluster.targets.nodes.contains(&node) { Some(fault) } else { None }
     }
 }
 
@@ -239,7 +242,13 @@ impl Fault {
 /// Names `links` as the settings do: `a-b` for both directions, and `a->b` for one.
 fn listed(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
     let name = |&[from, to]: &Link| {
-        let sign = if links.contains(&[to, from]) { (from < to).then_some("-")? } else { "->" };
+        let sign = if !links.contains(&[to, from]) {
+            "->"
+        } else if from < to {
+            "-"
+        } else {
+            return None;
+        };
         Some([cluster.name_of(from), sign, cluster.name_of(to)].concat())
     };
     Vec::from_iter(links.iter().filter_map(name)).join(", ")
@@ -255,10 +264,14 @@ pub fn sides(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
     }
     let names =
         |nodes: &[usize]| Vec::from_iter(nodes.iter().map(|it| cluster.name_of(*it))).join(" ");
-    let side = |(to, from): (&Vec<usize>, &Vec<usize>)| match senders.get(from) == Some(to) {
-        true => ((from.len(), from) < (to.len(), to))
-            .then(|| format!("{} | {}", names(from), names(to))),
-        false => Some(format!("{} can't reach {}", names(from), names(to))),
+    let side = |(to, from): (&Vec<usize>, &Vec<usize>)| {
+        if senders.get(from) != Some(to) {
+            Some(format!("{} can't reach {}", names(from), names(to)))
+        } else if (from.len(), from) < (to.len(), to) {
+            Some(format!("{} | {}", names(from), names(to)))
+        } else {
+            None
+        }
     };
     Vec::from_iter(senders.iter().filter_map(side)).join("; ")
 }

@@ -261,8 +261,9 @@ pub fn plain(value: &Value) -> String {
 
 /// The value `seconds` of the key `key` as a time. Fails if it is negative, or too long.
 pub fn duration(key: &str, seconds: f64) -> Result<Time, String> {
-    match (0.0..=SECONDS_MAX).contains(&seconds) {
-        true => Ok(time::from_seconds(seconds)),
-        false => Err(format!("`{key}` must be from 0 to {SECONDS_MAX} seconds, but is {seconds}")),
+    if (0.0..=SECONDS_MAX).contains(&seconds) {
+        Ok(time::from_seconds(seconds))
+    } else {
+        Err(format!("`{key}` must be from 0 to {SECONDS_MAX} seconds, but is {seconds}"))
     }
 }

@@ -16,7 +16,8 @@ pub fn of(cluster: &Cluster, run: &Run) -> History {
     let mut events: Vec<(Timestamp, Option<usize>, Value)> = Vec::new();
     for (index, call) in run.calls[..run.closing_calls(cluster)].iter().enumerate() {
         let mut event = call.request.clone();
-        (event["process"], event["type"]) = (call.process.into(), "invoke".into());
+        event["process"] = call.process.into();
+        event["type"] = "invoke".into();
         events.push((call.invoked, Some(index), event.clone()));
         let Some(end) = &call.end else { continue };
         event["type"] = match end.outcome {

@@ -63,14 +63,13 @@ fn find_program(cluster: &Cluster, node: &Node, name: &str) -> Result<Vec<String
         path.strip_prefix(CLUSTER_FOLDER).map_or(path.to_owned(), |rest| folder.join(rest))
     };
     // Like a shell's, a path such as `./server` starts from where the command is written.
-    let candidates = match name.contains('/') {
-        true => vec![Path::new(CLUSTER_FOLDER).join(name.trim_start_matches("./"))],
-        false => {
-            let of_user = std::env::var_os("PATH").unwrap_or_default();
-            let folders = std::env::split_paths(&node.environment["PATH"]);
-            let folders = folders.chain(std::env::split_paths(&of_user));
-            folders.filter(|folder| folder.is_absolute()).map(|folder| folder.join(name)).collect()
-        }
+    let candidates = if name.contains('/') {
+        vec![Path::new(CLUSTER_FOLDER).join(name.trim_start_matches("./"))]
+    } else {
+        let of_user = std::env::var_os("PATH").unwrap_or_default();
+        let folders = std::env::split_paths(&node.environment["PATH"]);
+        let folders = folders.chain(std::env::split_paths(&of_user));
+        folders.filter(|folder| folder.is_absolute()).map(|folder| folder.join(name)).collect()
     };
     let Some(program) = candidates.iter().find(|path| which::which(real(path)).is_ok()) else {
         let reason = if candidates.iter().any(|path| real(path).is_file()) {
@@ -84,8 +83,12 @@ fn find_program(cluster: &Cluster, node: &Node, name: &str) -> Result<Vec<String
     };
     refuse_foreign(name, &real(program))
         .map_err(|reason| cluster.error(format!("{}: {reason}", node.name)))?;
-    let starter = program.starts_with(CLUSTER_FOLDER).then(|| ENV.to_owned());
-    Ok(starter.into_iter().chain([program.display().to_string()]).collect())
+    let path = program.display().to_string();
+    if program.starts_with(CLUSTER_FOLDER) {
+        Ok(vec![ENV.to_owned(), path])
+    } else {
+        Ok(vec![path])
+    }
 }
 
 impl Commands {
@@ -133,8 +136,10 @@ fn own_folder(run: &Path, node: &Node) -> PathBuf {
 fn copy_folder(from: &Path, to: &Path, runs: [&Path; 2]) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in from.read_dir()? {
-        let (entry, [old_run, new_run]) = (entry?, runs);
-        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+        let entry = entry?;
+        let [old_run, new_run] = runs;
+        let kind = entry.file_type()?;
+        let copy = to.join(entry.file_name());
         if kind.is_dir() {
             copy_folder(&entry.path(), &copy, runs)?;
         } else if kind.is_file() {

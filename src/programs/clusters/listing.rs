@@ -72,9 +72,11 @@ pub fn operation(call: &Call) -> String {
 
 /// A call with its client and its times.
 pub fn call(cluster: &Cluster, call: &Call) -> String {
-    let (client, begin) = (cluster.name_of(call.client), time::shown(call.invoked.time));
+    let client = cluster.name_of(call.client);
+    let begin = time::shown(call.invoked.time);
     let end = call.end.as_ref().map(|end| format!(" to {}", time::shown(end.timestamp.time)));
-    let (process, operation) = (call.process, operation(call));
+    let process = call.process;
+    let operation = operation(call);
     format!("{client} (process {process}), {begin}{}: {operation}", end.unwrap_or_default())
 }
 
@@ -152,7 +154,8 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
     let count = run.preemptions().count();
     let hidden = if is_full { 0 } else { count.saturating_sub(PREEMPTIONS_MAX) };
     let mut stacks = run.stacks.of_preemptions(count).enumerate();
-    let last_hidden = run.publications().nth_back(VALUES_MAX).filter(|_| !is_full).unwrap_or(0);
+    let last_hidden =
+        if is_full { 0 } else { run.publications().nth_back(VALUES_MAX).unwrap_or(0) };
     let item = |timed: &TimedEvent| {
         let text = match &timed.event {
             Event::Switch { node, switch: switch @ Switch::Preempted { .. } } => match stacks
@@ -183,7 +186,8 @@ fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Ve
     let ends = trace.core().iter().map(|call| trace.run.calls[*call].end.as_ref());
     let end = ends.map(|end| end.map_or(Time::MAX, |end| end.timestamp.time)).max();
     events.retain(|event| selection.full || end.is_none_or(|end| event.time <= end));
-    let (first, count) = (events.first().map(|event| (event.time, event.after)), events.len());
+    let first = events.first().map(|event| (event.time, event.after));
+    let count = events.len();
     if !selection.full && count > TRAFFIC_MAX {
         let is_routine = |it: &WireEvent| matches!(it.kind, Kind::Connects { .. } | Kind::Closes);
         let is_among_servers =
@@ -217,9 +221,12 @@ fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Ve
 /// The item for the threads of `node`, if `run` ends in a hang. The hanging node comes last.
 fn threads(cluster: &Cluster, run: &Run, node: usize, is_full: bool) -> Option<Item> {
     let lines = run.stacks.threads_of(node, is_full);
+    if lines.is_empty() {
+        return None;
+    }
     let text = format!("the threads of {}:\n  {}", cluster.name_of(node), lines.join("\n  "));
     let position = u64::MAX - u64::from(run.failed_node != Some(node));
-    (!lines.is_empty()).then_some((run.end, position, text))
+    Some((run.end, position, text))
 }
 
 /// The lines of `items`, in the order in which the items have happened.
@@ -236,7 +243,8 @@ fn in_order(mut items: Vec<Item>) -> Vec<String> {
 /// Lists the events and calls of a run. A selected node is listed with its log, and a full
 /// selection has the logs of all nodes.
 pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<String> {
-    let (run, &Selection { full, node, .. }) = (&trace.run, selection);
+    let run = &trace.run;
+    let &Selection { full, node, .. } = selection;
     let is_selected = |other: usize| node.is_none_or(|node| node == other);
     let mut lines = events(cluster, run, full);
     let mut restarts = BTreeMap::new();
@@ -253,11 +261,9 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
         let end =
             if is_slow { format!(" at {}", time::shown(call.last_time())) } else { "".into() };
         let text = format!("{}: {}{end}{mark}", cluster.name_of(call.client), operation(call));
-        lines.extend(is_selected(call.client).then_some((
-            call.invoked.time,
-            call.invoked.position,
-            text,
-        )));
+        if is_selected(call.client) {
+            lines.push((call.invoked.time, call.invoked.position, text));
+        }
     }
     for gap in gaps(&calls, run.calls.len()) {
         let Timestamp { time, position } = run.calls[gap.start].invoked;

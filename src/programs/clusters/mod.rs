@@ -334,8 +334,9 @@ impl test::Test for Test {
 
     /// Accepts every candidate that panics at the same place, if at all.
     fn is_better(candidate: &Trace, best: &Trace) -> bool {
-        let [one, other] = [candidate, best].map(|it| it.run.panic().map(|(_, it)| &it.location));
-        one == other
+        let of_candidate = candidate.run.panic().map(|(_, panic)| &panic.location);
+        let of_best = best.run.panic().map(|(_, panic)| &panic.location);
+        of_candidate == of_best
     }
 
     fn candidates(&self, pass: OwnPass, best: &Trace) -> Vec<Plan> {

@@ -53,8 +53,11 @@ fn timelines(cluster: &Cluster, trace: &Trace, violation: &Range<Time>) -> Strin
             && timed.timestamp.time <= violation.end
     };
     let fault = trace.run.events.iter().rev().filter(is_earlier_fault).take(LAST_FAULTS).last();
-    let (mut html, mut shown) = (String::new(), trace.run.end);
-    if let Some(fault) = fault.filter(|_| trace.property().is_some()) {
+    let mut html = String::new();
+    let mut shown = trace.run.end;
+    if let Some(fault) = fault
+        && trace.property().is_some()
+    {
         let period = fault.timestamp.time.min(violation.start)..violation.end;
         html += &figure("From the fault to the violation", around(&period));
         shown = period.end - period.start;
@@ -123,7 +126,8 @@ fn log(cluster: &Cluster, trace: &Trace, node: usize, period: &Range<Time>) -> S
     let end = lines.len().min(lines.partition_point(|line| line.time <= period.end) + CONTEXT);
     let begin = lines.partition_point(|line| line.time < period.start).saturating_sub(CONTEXT);
     let begin = begin.clamp(end.saturating_sub(LINES_DURING), end);
-    let (before, after) = (&lines[..begin], &lines[end..]);
+    let before = &lines[..begin];
+    let after = &lines[end..];
     let commands = cluster.commands().filter(|(owner, _)| *owner == node);
     let commands =
         Vec::from_iter(commands.map(|(_, it)| escaped(&crate::harness::text::quoted(it))));

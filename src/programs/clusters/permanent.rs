@@ -46,7 +46,8 @@ pub fn add(
     if cluster.may_stay_down == 0 || seed % PERIOD == PERIOD - 1 {
         return;
     }
-    let (mut random, mut servers) = (Random::new(seed, "permanent"), cluster.faulty_servers());
+    let mut random = Random::new(seed, "permanent");
+    let mut servers = cluster.faulty_servers();
     let kinds = Vec::from_iter(settings.nemesis.iter().copied().filter(|kind| kind.kills()));
     let kind = kinds[random.index(kinds.len())];
     let begin = duration / 2 + random.below(duration / 2);

@@ -50,7 +50,8 @@ pub struct Extra {
 /// Forms bursts: moves some `calls` to the time of an earlier call, at most one for each client of
 /// `cluster`.
 fn form_bursts(mut calls: &mut [PlannedCall], cluster: &Cluster, seed: u64) {
-    let (mut random, clients) = (Random::new(seed, "bursts"), cluster.driven_clients().count());
+    let mut random = Random::new(seed, "bursts");
+    let clients = cluster.driven_clients().count();
     let odds = if cluster.has_preemptions { RACY_BURST_ONE_IN } else { BURST_ONE_IN };
     while let Some(time) = calls.first().map(|call| call.time) {
         let length = if random.one_in(odds) { 2 + random.index(BURST_MAX - 1) } else { 1 };
@@ -94,12 +95,13 @@ impl Plan {
         cluster: &Cluster,
         points: &BTreeMap<usize, PreemptionPoints>,
     ) {
-        let (nodes, random) =
-            (cluster.preempted_nodes(), &mut Random::new(self.seed, "preemptions"));
+        let nodes = cluster.preempted_nodes();
+        let random = &mut Random::new(self.seed, "preemptions");
         if nodes.is_empty() {
             return;
         }
-        let (mut last_long, none) = (SmallMap::new(), PreemptionPoints::default());
+        let mut last_long = SmallMap::new();
+        let none = PreemptionPoints::default();
         self.busy_loops.clone_from(&points.values().next().unwrap_or(&none).busy_loops);
         let draw_node = |random: &mut Random| {
             let node = nodes.start + random.index(nodes.len());
@@ -109,8 +111,8 @@ impl Plan {
             self.preemptions.push(PlannedPreemption { time, node, preemption })
         };
         if self.calls.is_empty() {
-            let ((node, points), budget) =
-                (draw_node(random), cluster.starvation.unwrap_or(LONG_DELAY_MAX));
+            let (node, points) = draw_node(random);
+            let budget = cluster.starvation.unwrap_or(LONG_DELAY_MAX);
             points.draw_for_run(random, budget).into_iter().for_each(|it| add(0, node, it));
         }
         let of_strategies = &mut Random::new(self.seed, "strategies");
@@ -128,9 +130,12 @@ impl Plan {
                 add(time, node, preemption);
             }
             let (node, points) = draw_node(of_strategies);
-            let all = match starvation.take_if(|_| Some(time) == starved) {
-                Some(budget) => points.draw_for_run(of_strategies, budget),
-                None => points.draw_for_call(of_strategies),
+            let all = if Some(time) == starved
+                && let Some(budget) = starvation.take()
+            {
+                points.draw_for_run(of_strategies, budget)
+            } else {
+                points.draw_for_call(of_strategies)
             };
             all.into_iter().for_each(|it| add(time, node, it));
         }
@@ -144,15 +149,16 @@ impl Plan {
         seed: u64,
     ) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
-        let (mut faults, targets) =
-            (faults::draw(cluster, settings, seed, duration), &cluster.targets);
+        let mut faults = faults::draw(cluster, settings, seed, duration);
+        let targets = &cluster.targets;
         let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
         let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
         permanent::add(cluster, settings, seed, duration, &mut faults);
         let inserted = long_faults::prolong_one(settings, seed, &mut faults, Fault::kind);
         let duration = duration + inserted.length();
         let clients = Vec::from_iter(cluster.driven_clients());
-        let (mut random, mut time) = (Random::new(seed, "calls"), 0);
+        let mut random = Random::new(seed, "calls");
+        let mut time = 0;
         let mut calls = Vec::new();
         for request in workload.iter().flat_map(|workload| workload.calls(settings, seed)) {
             if settings.rate == 0.0 || time >= duration {

@@ -63,11 +63,16 @@ fn groups_of_own_calls<'a>(run: &'a Run, clients: &[usize]) -> BTreeMap<Group<'a
         |name: &&str| PLAIN_OPERATIONS.contains(name) || CONDITIONAL_OPERATIONS.contains(name);
     let served = SmallSet::from_iter(served.filter(is_prompt));
     for (index, call) in own() {
-        let keys = call.keys_of_read().into_iter().filter(|_| call.is_final());
-        let of_call = (keys.map(|key| Group::FinalReads(call.client, key)))
-            .chain([Group::Client(call.client)])
-            .chain(served.get(call.function()).map(|name| Group::Operation(name)));
-        of_call.for_each(|group| groups.entry(group).or_default().push(index));
+        let mut add_to = |group| groups.entry(group).or_default().push(index);
+        if call.is_final() {
+            for key in call.keys_of_read() {
+                add_to(Group::FinalReads(call.client, key));
+            }
+        }
+        add_to(Group::Client(call.client));
+        if let Some(name) = served.get(call.function()) {
+            add_to(Group::Operation(name));
+        }
     }
     groups
 }
@@ -101,7 +106,11 @@ fn last_own_failure(
         Some(end) => end.timestamp.time,
     };
     let is_late_final = last.is_final() && last.invoked.time + CLIENT_STARTUP >= calm + allowed;
-    (is_late_final || until >= since.max(calm) + allowed.max(FAILING_MIN)).then_some(index)
+    if is_late_final || until >= since.max(calm) + allowed.max(FAILING_MIN) {
+        Some(index)
+    } else {
+        None
+    }
 }
 
 /// Whether `call` may fail because of the state of its object, or of a conflict.
@@ -148,7 +157,8 @@ pub fn outages(
 /// The violation that `outage` is.
 pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     let last = &run.calls[outage.call];
-    let (client, operation) = (cluster.name_of(last.client), last.function());
+    let client = cluster.name_of(last.client);
+    let operation = last.function();
     let is_own_success = |call: &&Call| call.client == last.client && call.has_succeeded();
     let gone = Vec::from_iter(run.killed_for_good().into_keys().map(|it| cluster.name_of(it)));
     let faults = match run.end_of_faults() {

@@ -30,7 +30,9 @@ impl Test {
     }
 
     pub(super) fn incompatibility_of(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
-        let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
+        let new = &self.cluster;
+        let old = &saved.test.cluster;
+        let plan = &saved.trace.plan;
         let names =
             |cluster: &Cluster| Vec::from_iter(cluster.nodes.iter().map(|it| it.name.clone()));
         let of_nodes = plan.faults.iter().filter(|planned| planned.fault.links().is_none());
@@ -65,8 +67,11 @@ impl Test {
     }
 
     pub(super) fn excluded_fault_of(&self, saved: &Saved<Test>) -> Option<Incompatibility> {
-        let (new, old, plan) = (&self.cluster, &saved.test.cluster, &saved.trace.plan);
-        let (settings, sites) = ([&saved.test.settings, &self.settings], sites(old));
+        let new = &self.cluster;
+        let old = &saved.test.cluster;
+        let plan = &saved.trace.plan;
+        let settings = [&saved.test.settings, &self.settings];
+        let sites = sites(old);
         let may_fail = |link: &Link| old.targets.may_fail(*link);
         let mut links = plan.faults.iter().filter_map(|planned| planned.fault.links()).flatten();
         if let Some(link) = links.find(|it| may_fail(it) && !new.targets.may_fail(**it)) {
@@ -104,5 +109,8 @@ fn moved_fault(fault: &Fault, old: &Cluster, new: &Cluster) -> Option<Incompatib
         new.tasks.faults.get(index).is_some_and(|it| {
             it.name == kept.name || it.signal.is_some() && it.signal == kept.signal
         });
-    (!is_same).then(|| Incompatibility::CustomFault { name: kept.name.clone(), index })
+    if is_same {
+        return None;
+    }
+    Some(Incompatibility::CustomFault { name: kept.name.clone(), index })
 }

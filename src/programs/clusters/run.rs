@@ -279,7 +279,10 @@ impl Call {
 
     /// The value that the call has returned, if it has succeeded.
     pub fn result(&self) -> Option<&Value> {
-        self.end.as_ref().filter(|_| self.has_succeeded()).map(|end| &end.response["value"])
+        if !self.has_succeeded() {
+            return None;
+        }
+        self.end.as_ref().map(|end| &end.response["value"])
     }
 
     /// Whether the call is a `dequeue` that has returned a value.
@@ -297,7 +300,7 @@ impl Call {
             let steps = self.request["value"].as_array().into_iter().flatten();
             return steps.map(|step| step[1].to_string()).collect();
         }
-        Vec::from_iter(self.is_read().then(|| self.request["key"].to_string()))
+        if self.is_read() { vec![self.request["key"].to_string()] } else { Vec::new() }
     }
 
     pub fn is_final(&self) -> bool {
@@ -326,10 +329,16 @@ impl Run {
     pub fn tested_faults(&self) -> Vec<&Fault> {
         let successes = self.calls.iter().filter(|call| call.has_succeeded());
         let last_success = successes.map(|call| call.invoked.position).max().unwrap_or(0);
-        let tested = self.events.iter().enumerate().filter_map(|(index, begin)| {
-            let Event::FaultBegins(fault) = &begin.event else { return None };
-            let since =
-                self.end_of_fault(index).filter(|_| fault.kills()).unwrap_or(begin.timestamp);
+        let mut tested = Vec::new();
+        for (index, begin) in self.events.iter().enumerate() {
+            let Event::FaultBegins(fault) = &begin.event else { continue };
+            let since = if fault.kills()
+                && let Some(end) = self.end_of_fault(index)
+            {
+                end
+            } else {
+                begin.timestamp
+            };
             let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
             let has_hit = !may_miss || self.hits.contains(&begin.timestamp.position);
             let is_random = !self.scripted.contains(&begin.timestamp.position);
@@ -337,9 +346,11 @@ impl Run {
                 self.origin <= begin.timestamp.time && since.time < last
                     || matches!(fault, Fault::ClockSkew { .. })
             });
-            (is_random && has_hit && is_seen).then_some(fault)
-        });
-        tested.collect()
+            if is_random && has_hit && is_seen {
+                tested.push(fault);
+            }
+        }
+        tested
     }
 
     /// The index from which the calls are closing calls: the writes that follow all final reads,

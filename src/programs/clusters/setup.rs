@@ -97,7 +97,8 @@ impl Setup<'_> {
         let mut launch =
             self.commands.launch(self.cluster, (index, program), &folder, self.behaviours);
         launch.seed = digest_of(&("setup", index as u64));
-        (launch.memory_max, launch.cpu_max) = (self.limits.memory_max, self.limits.of_step(true));
+        launch.memory_max = self.limits.memory_max;
+        launch.cpu_max = self.limits.of_step(true);
         let interface = Interface::new(node.address, launch.seed);
         let devices = Devices {
             interface: Some(interface.clone()),

@@ -60,10 +60,11 @@ impl Show for Test {
             return Some("`--memory` and `--cpu-limit` set the limits".to_owned());
         }
         let loses_power = trace.plan.kinds_of_faults().any(|kind| kind == Nemesis::PowerLoss);
-        (loses_power && self.cluster.file_system == FileSystem::Posix).then(|| {
-            let advice = "`--set file-system=journaled` tries one that behaves like ext4";
-            format!("the file system keeps only what POSIX promises: {advice}")
-        })
+        if !loses_power || self.cluster.file_system != FileSystem::Posix {
+            return None;
+        }
+        let advice = "`--set file-system=journaled` tries one that behaves like ext4";
+        Some(format!("the file system keeps only what POSIX promises: {advice}"))
     }
 
     fn export(&self, trace: &Trace, form: Form) -> Result<String, String> {

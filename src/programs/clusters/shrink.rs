@@ -53,8 +53,8 @@ fn with_only_core(best: &Trace) -> Vec<Plan> {
     ]
 }
 
-/// The plans without one client, which are valid if that gets no call. A self-checking client stays:
-/// another client may depend on it, and would then fail for another reason.
+/// The plans without one client, which are valid if that gets no call. A self-checking client
+/// stays: another client may depend on it, and would then fail for another reason.
 fn without_a_client(cluster: &Cluster, plan: &Plan) -> Vec<Plan> {
     let removable = plan.extra.clients.iter().filter(|client| !cluster.is_self_checking(**client));
     removable.map(|client| plan.with(|it| it.extra.clients.retain(|own| own != client))).collect()

@@ -152,7 +152,8 @@ fn with_simulation<T: Send>(
         |error: std::io::Error| format!("the nodes' folders can't be created: {error}");
     let simulate = |tracer: &Tracer| {
         tracer.with_busy_loops(&plan.busy_loops, |busy_loops| {
-            let (plan, folder) = (&Plan { busy_loops, ..plan.clone() }, scratch::folder()?);
+            let plan = &Plan { busy_loops, ..plan.clone() };
+            let folder = scratch::folder()?;
             Ok(work(Simulation::new(test, commands, plan, tracer, folder.path())?, folder.path()))
         })
     };
@@ -285,15 +286,17 @@ impl<'a> Simulation<'a> {
 
     fn begin_load(&mut self) {
         self.phase = Phase::Load;
-        let (plan, origin) = (self.plan, (self.now + CLIENT_STARTUP).next_multiple_of(MILLISECOND));
+        let plan = self.plan;
+        let origin = (self.now + CLIENT_STARTUP).next_multiple_of(MILLISECOND);
         self.run.origin = origin;
         self.aimer.note_load(origin);
         self.record(Event::LoadBegins);
         self.note_servers_on_loopback();
         for client in &plan.extra.clients {
-            match self.cluster.script() == Some(*client) {
-                true => self.schedule_script(*client),
-                false => self.schedule_first_start(*client),
+            if self.cluster.script() == Some(*client) {
+                self.schedule_script(*client);
+            } else {
+                self.schedule_first_start(*client);
             }
         }
         for node in self.cluster.servers() {
@@ -368,8 +371,8 @@ impl<'a> Simulation<'a> {
         inputs.retain(|path| !path.starts_with(folder));
         self.run.end = self.now;
         self.run.digest = format!("{:016x}", self.digest.finish());
-        let aims;
-        (aims, self.run.points.0) = self.aimer.finish();
+        let (aims, points) = self.aimer.finish();
+        self.run.points.0 = points;
         let plan = Plan { calls: self.made, pins_clients: true, aims, ..self.plan.clone() };
         Execution { plan, run: self.run, stop, inputs, outside, work: self.work }
     }

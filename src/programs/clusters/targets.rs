@@ -81,7 +81,8 @@ impl Targets {
             all.map(|all| Some(all.concat()))
                 .map_err(|why| format!("`{}`: {why}", front_end.name(setting)))
         };
-        let (faulty, faulty_links) = (nodes(Setting::FaultyNodes)?, links(Setting::FaultyLinks)?);
+        let faulty = nodes(Setting::FaultyNodes)?;
+        let faulty_links = links(Setting::FaultyLinks)?;
         let ends = faulty_links.iter().flatten().flatten();
         let named = by_insertion(faulty.iter().flatten().chain(ends).copied());
         let spared = nodes(Setting::SparedNodes)?.unwrap_or_default();

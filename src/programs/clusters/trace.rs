@@ -127,7 +127,8 @@ impl Store for Test {
 
     /// The path of the cluster's file, and its `--set` options.
     fn command(&self) -> Vec<String> {
-        let (source, here) = (&self.cluster.source, std::env::current_dir().unwrap_or_default());
+        let source = &self.cluster.source;
+        let here = std::env::current_dir().unwrap_or_default();
         let path = source.path.strip_prefix(here).unwrap_or(&source.path);
         let set = source.set.iter().flat_map(|setting| ["--set".to_owned(), setting.clone()]);
         [path.display().to_string()].into_iter().chain(set).collect()
@@ -171,7 +172,8 @@ impl Store for Test {
                 notes.push(format!("{} has changed, or is new", path.display()));
             }
         }
-        let (new, old) = (&self.cluster.source, &saved.test.cluster.source);
+        let new = &self.cluster.source;
+        let old = &saved.test.cluster.source;
         if (&new.text, &new.set) != (&old.text, &old.set) {
             notes.push("the cluster has changed; it gets the same calls and faults".to_owned());
         }

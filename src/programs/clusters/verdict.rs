@@ -48,17 +48,7 @@ fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
     };
     let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
     let unavailable = unavailability(&of_load, &test.settings, "calls", test.cluster.front_end);
-    let verdict = match run.calls.iter().any(|call| call.outcome() == Outcome::Ok) {
-        #[cfg(feature = "judge")]
-        true if let Some(judges) = super::history::judges(&test.cluster) => {
-            super::history::verdict(&judges, &test.cluster, run)?
-        }
-        true => Verdict::Holds,
-        false if test.cluster.object.is_none() => {
-            Verdict::vacuous(Skip::NoRequestSucceeds, "no step reports that it is ok")
-        }
-        false => Verdict::vacuous(Skip::NoRequestSucceeds, "no call succeeds"),
-    };
+    let verdict = of_history(test, run)?;
     Ok(match verdict {
         Verdict::Violated(Violation { is_irrevocable: false, .. })
             if let Some(vacuous) = missing_end(test, run) =>
@@ -72,6 +62,23 @@ fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
     })
 }
 
+/// The verdict of the judges on the history of a run. Without an object, any call that is ok
+/// suffices.
+fn of_history(test: &Test, run: &Run) -> Result<Verdict, String> {
+    if run.calls.iter().all(|call| call.outcome() != Outcome::Ok) {
+        let reason = match test.cluster.object {
+            Some(_) => "no call succeeds",
+            None => "no step reports that it is ok",
+        };
+        return Ok(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
+    }
+    #[cfg(feature = "judge")]
+    if let Some(judges) = super::history::judges(&test.cluster) {
+        return super::history::verdict(&judges, &test.cluster, run);
+    }
+    Ok(Verdict::Holds)
+}
+
 /// The verdict *vacuous* if a run lacks its final reads: none has succeeded, or a client with its
 /// own history has not exited in time.
 fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
@@ -81,9 +88,10 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
     }
     if let Some(client) = run.impatient {
         let name = test.cluster.name_of(client);
-        let delay = match test.cluster.tasks.faults.is_empty() {
-            true => "a slow restart",
-            false => "a slow restart or the commands of a fault",
+        let delay = if test.cluster.tasks.faults.is_empty() {
+            "a slow restart"
+        } else {
+            "a slow restart or the commands of a fault"
         };
         let reason = format!("{name} gives up before {delay} and the `recovery` are over");
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
@@ -119,7 +127,7 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
         Some(_) => kind.to_string(),
         None => "no step after the recovery reports that it is ok".to_owned(),
     };
-    (is_due && !has_final_read).then(|| Verdict::vacuous(kind, reason))
+    if is_due && !has_final_read { Some(Verdict::vacuous(kind, reason)) } else { None }
 }
 
 /// The verdict *vacuous* if a run that violates nothing has not tested enough for a pass.
@@ -170,9 +178,10 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     // The judge of an object's history has its own rules of evidence.
     let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
     if run.are_servers_unheard && test.cluster.object.is_none() && !has_only_invariants {
-        let reason = match test.cluster.has_only_script() {
-            true => "no server answers the script",
-            false => "calls succeed, but no server has answered a client since its last start",
+        let reason = if test.cluster.has_only_script() {
+            "no server answers the script"
+        } else {
+            "calls succeed, but no server has answered a client since its last start"
         };
         return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
     }

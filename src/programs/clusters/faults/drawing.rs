@@ -29,9 +29,12 @@ fn part(settings: &Settings, of_network: bool, count: usize) -> Settings {
 
 /// Refuses invalid settings, and faults that have no target in the cluster.
 pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
-    let (targets, front_end) = (&cluster.targets, cluster.front_end);
+    let targets = &cluster.targets;
+    let front_end = cluster.front_end;
     let of_nodes = part(settings, false, targets.nodes.len().max(1));
-    if let Some(kind) = of_nodes.nemesis.first().filter(|_| targets.nodes.is_empty()) {
+    if let Some(kind) = of_nodes.nemesis.first()
+        && targets.nodes.is_empty()
+    {
         return Err(format!("{} hits no node: all are spared", kind.request(front_end)));
     }
     if settings.nemesis.contains(&Nemesis::Command) {
@@ -68,7 +71,8 @@ fn draw_like_pauses(
     mut random: Random,
     fault_at: &dyn Fn(usize, &mut Random) -> Fault,
 ) -> Vec<PlannedFault<Fault>> {
-    let (nemesis, nemesis_targets) = (vec![Nemesis::Pause], vec![Target::One]);
+    let nemesis = vec![Nemesis::Pause];
+    let nemesis_targets = vec![Target::One];
     let like_pauses =
         Settings { node_count: nodes.len(), nemesis, nemesis_targets, ..settings.clone() };
     let pauses = nemesis::faults(&like_pauses, random.below(u64::MAX), duration);
@@ -117,17 +121,20 @@ fn draw_own_kinds(
 /// replaced by one.
 fn aim(faults: &[PlannedFault<Fault>], share: f64, seed: u64) -> Vec<PlannedFault<Fault>> {
     const STEPS: u64 = 1 << 20;
-    let (mut random, mut all) = (Random::new(seed, "leader"), Vec::new());
+    let mut random = Random::new(seed, "leader");
+    let mut all = Vec::new();
     for group in faults
         .chunk_by(|one, next| (one.begin, one.fault.kind()) == (next.begin, next.fault.kind()))
     {
         let is_aimed = (random.below(STEPS) as f64) < share * STEPS as f64;
         let end = group.iter().find_map(|planned| planned.end);
-        match LeaderFault::like(&group[0].fault).filter(|_| is_aimed && end.is_some()) {
-            Some(aimed) => {
-                all.push(PlannedFault { begin: group[0].begin, end, fault: Fault::AtLeader(aimed) })
-            }
-            None => all.extend_from_slice(group),
+        if is_aimed
+            && end.is_some()
+            && let Some(aimed) = LeaderFault::like(&group[0].fault)
+        {
+            all.push(PlannedFault { begin: group[0].begin, end, fault: Fault::AtLeader(aimed) });
+        } else {
+            all.extend_from_slice(group);
         }
     }
     all
@@ -140,7 +147,8 @@ pub fn draw(
     seed: u64,
     duration: Time,
 ) -> Vec<PlannedFault<Fault>> {
-    let (sites, targets) = (sites(cluster), &cluster.targets);
+    let sites = sites(cluster);
+    let targets = &cluster.targets;
     let links = |is_hit: &dyn Fn(usize, usize) -> bool| links_between(&sites, cluster, is_hit);
     let mut drawn = nemesis::faults(&part(settings, true, sites.len()), seed, duration);
     drawn.extend(nemesis::faults(&part(settings, false, targets.nodes.len()), seed, duration));
@@ -162,8 +170,8 @@ pub fn draw(
                 None => Fault::ClockSkew { node, milliseconds },
             },
         };
-        if fault.kills() {
-            end.take_if(|_| targets.crash_stop.contains(&node));
+        if fault.kills() && targets.crash_stop.contains(&node) {
+            end = None;
         }
         if fault.links().is_none_or(|links| !links.is_empty()) {
             faults.push(PlannedFault { begin, end, fault });

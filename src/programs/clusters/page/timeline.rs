@@ -78,7 +78,8 @@ impl Timeline<'_> {
     }
 
     fn rectangle(&mut self, class: &str, times: &Range<Time>, [y, height]: [f64; 2], title: &str) {
-        let (x, title) = (self.x(times.start), escaped(title));
+        let x = self.x(times.start);
+        let title = escaped(title);
         let width =
             (self.x(times.end) - x).max(if ["core", "down"].contains(&class) { 4.0 } else { 1.5 });
         self.body += &format!(
@@ -94,7 +95,8 @@ impl Timeline<'_> {
         for time in
             (self.period.start.next_multiple_of(step)..self.period.end).step_by(step as usize)
         {
-            let (x, bottom) = (self.x(time), self.bottom());
+            let x = self.x(time);
+            let bottom = self.bottom();
             self.body += &format!("<path class='grid' d='M{x:.1} {}V{bottom}'/>", TOP - 6.0);
             self.text("tick", [x, TOP - 10.0], &format!("{} s", time::in_seconds(time)));
         }
@@ -107,8 +109,11 @@ impl Timeline<'_> {
     }
 
     fn draw_fault(&mut self, fault: &Fault, times: &Range<Time>) {
-        let node = fault.nodes().first().copied().filter(|_| fault.links().is_none());
-        let Some(top) = self.y(node).filter(|_| self.overlaps(times)) else { return };
+        if !self.overlaps(times) {
+            return;
+        }
+        let node = if fault.links().is_none() { fault.nodes().first().copied() } else { None };
+        let Some(top) = self.y(node) else { return };
         // Faults of different kinds may overlap.
         let (class, row) = match fault {
             Fault::Partition(_) => ("partition", 0.0),
@@ -164,7 +169,9 @@ impl Timeline<'_> {
             };
             let mut title = Vec::from_iter(group.iter().take(LINES_OF_MARK).map(text));
             let more = group.len().saturating_sub(LINES_OF_MARK);
-            title.extend((more > 0).then(|| format!("and {}", counted(more, "further line"))));
+            if more > 0 {
+                title.push(format!("and {}", counted(more, "further line")));
+            }
             let time = group[0].time;
             self.rectangle("log", &(time..time), [top + LANE - MARK, MARK], &title.join("\n"));
         }
@@ -173,7 +180,10 @@ impl Timeline<'_> {
     fn draw_call(&mut self, call: &Call, is_core: bool, end_of_run: Time) {
         let times =
             call.invoked.time..call.end.as_ref().map_or(end_of_run, |end| end.timestamp.time);
-        let Some(top) = self.y(Some(call.client)).filter(|_| self.overlaps(&times)) else { return };
+        if !self.overlaps(&times) {
+            return;
+        }
+        let Some(top) = self.y(Some(call.client)) else { return };
         let class = match call.outcome() {
             _ if is_core => "core",
             Outcome::Ok => "ok",
@@ -220,14 +230,18 @@ impl Timeline<'_> {
         if events.len() > ARROWS_MAX {
             events.retain(|it| it.link.iter().any(|node| self.cluster.clients().contains(node)));
         }
+        if events.len() > ARROWS_MAX {
+            return;
+        }
         // The messages nearest to the violation get the room for their labels first.
-        for event in events.iter().rev().filter(|_| events.len() <= ARROWS_MAX) {
+        for event in events.iter().rev() {
             let [Some(from), Some(to)] = event.link.map(|it| self.y(Some(it))) else { continue };
             let class = match event.kind {
                 Kind::Sends { is_lost: false, .. } | Kind::Resumes => "message",
                 _ => "trouble",
             };
-            let (x, head) = (self.x(event.time), 6_f64.copysign(to - from));
+            let x = self.x(event.time);
+            let head = 6_f64.copysign(to - from);
             let title = format!("{}  {}", time::shown(event.time), event.description(self.cluster));
             self.body += &format!(
                 "<path class='{class}' d='M{x:.1} {}V{}m-3 {back}l3 {head}l3 {back}'>\
@@ -247,8 +261,8 @@ impl Timeline<'_> {
 pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
     let nodes = cluster.servers().chain(trace.plan.extra.clients.iter().copied());
     let lanes = [None].into_iter().chain(nodes.map(Some)).collect();
-    let (mut timeline, run) =
-        (Timeline { cluster, period, lanes, body: String::new(), labels: Vec::new() }, &trace.run);
+    let mut timeline = Timeline { cluster, period, lanes, body: String::new(), labels: Vec::new() };
+    let run = &trace.run;
     timeline.draw_grid();
     for (index, timed) in run.events.iter().enumerate() {
         let begin = timed.timestamp.time;

@@ -45,11 +45,10 @@ impl Client {
     fn note_call_of_lock(&mut self, call: &Call) {
         let is_release = call.function() == "release";
         self.has_failed_to_release = is_release && call.outcome() == Outcome::Failed;
-        match is_release {
-            true => self.may_hold_lock &= call.outcome() != Outcome::Ok,
-            false => {
-                self.may_hold_lock |= call.has_succeeded() || call.outcome() == Outcome::Unknown
-            }
+        if is_release {
+            self.may_hold_lock &= call.outcome() != Outcome::Ok;
+        } else {
+            self.may_hold_lock |= call.has_succeeded() || call.outcome() == Outcome::Unknown;
         }
     }
 }
@@ -102,7 +101,7 @@ impl Simulation<'_> {
             "cas" => &call.request["value"][1],
             _ => &call.end.as_ref()?.response["value"],
         };
-        (!value.is_null()).then_some(value)
+        if value.is_null() { None } else { Some(value) }
     }
 
     pub(super) fn make_next_call(&mut self, node: usize) {
@@ -119,7 +118,8 @@ impl Simulation<'_> {
     }
 
     pub(super) fn invoke(&mut self, client: usize, process: usize, request: Value) {
-        let (invoked, index) = (self.next_timestamp(), self.run.calls.len());
+        let invoked = self.next_timestamp();
+        let index = self.run.calls.len();
         self.client(client).open.insert(process, index);
         self.run.calls.push(Call { client, process, request, invoked, end: None });
     }
@@ -131,7 +131,9 @@ impl Simulation<'_> {
         let Some(client) = self.clients.get_mut(&call.client) else { return };
         client.open.remove(&call.process);
         client.note_call_of_lock(call);
-        let (node, since, is_final) = (call.client, call.invoked.time, call.is_final());
+        let node = call.client;
+        let since = call.invoked.time;
+        let is_final = call.is_final();
         if outcome == Outcome::Ok {
             self.note_success(node, since);
         }
@@ -168,11 +170,12 @@ impl Simulation<'_> {
     fn try_to_take_event(&mut self, node: usize, line: &str) -> Result<(), &'static str> {
         let mut fields: Map<String, Value> = serde_json::from_str(line)
             .map_err(|_| "that is no JSON object: other output belongs on standard error")?;
-        let (kind, named) = (fields.remove("type").unwrap_or_default(), fields.remove("process"));
+        let kind = fields.remove("type").unwrap_or_default();
+        let named = fields.remove("process");
         fields.remove("time");
-        let process = match named.filter(|_| !self.cluster.is_driven(node)) {
-            Some(name) => self.process_named(node, &name)?,
-            None => self.first_process(node),
+        let process = match named {
+            Some(name) if !self.cluster.is_driven(node) => self.process_named(node, &name)?,
+            _ => self.first_process(node),
         };
         let open = self.client(node).open.get(&process).copied();
         let outcome = match kind.as_str() {

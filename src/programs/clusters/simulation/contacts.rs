@@ -19,7 +19,9 @@ impl Contacts {
     /// Notes a packet that is sent over `link` at the time `now`.
     pub fn note(&mut self, link: Link, has_data: bool, now: Time) {
         let last = self.last_data.entry(link).or_default();
-        *last = has_data.then_some(now).or(*last);
+        if has_data {
+            *last = Some(now);
+        }
     }
 
     /// When data has last been sent over `link`.
@@ -44,7 +46,8 @@ impl Simulation<'_> {
         let has_clients = |server: usize| {
             self.cluster.clients().any(|it| self.contacts.last_data.contains_key(&[it, server]))
         };
-        let (mut reached, mut unvisited) = (BTreeSet::new(), vec![client]);
+        let mut reached = BTreeSet::new();
+        let mut unvisited = vec![client];
         while let Some(receiver) = unvisited.pop() {
             for server in servers.clone().filter(|it| receiver == client || !has_clients(*it)) {
                 let since = since.max(self.machines[server].started);

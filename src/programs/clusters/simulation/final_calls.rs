@@ -286,7 +286,9 @@ impl Simulation<'_> {
         let next = self.final_calls.turns.get(&client).and_then(|turn| turn.calls.front());
         let is_needless = next.is_some_and(|call| self.is_needless(client, call));
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return };
-        turn.calls.pop_front_if(|_| is_needless);
+        if is_needless {
+            turn.calls.pop_front();
+        }
         let name = self.cluster.name_of(client);
         let workload = self.test.workload.as_ref().expect("only a workload has rounds");
         let fresh = || {
@@ -362,7 +364,7 @@ impl Simulation<'_> {
             turn.calls.push_front(call);
             turn.failures = 0;
         } else if is_served {
-            let served = turn.calls.pop_front_if(|_| is_last);
+            let served = if is_last { turn.calls.pop_front() } else { None };
             time = self.now;
             if !matches!(
                 served,
@@ -389,7 +391,9 @@ impl Simulation<'_> {
     /// call of a self-checking client has been open for all that time.
     pub(super) fn give_up_final_calls(&mut self, client: usize) -> Progress {
         let open = self.client(client).open.values().next().copied();
-        if let Some(call) = open.filter(|_| self.cluster.is_self_checking(client)) {
+        if let Some(call) = open
+            && self.cluster.is_self_checking(client)
+        {
             let deadline = self.run.calls[call].invoked.time + self.cluster.step_timeout;
             if deadline <= self.now {
                 return Err(self.hang(client, Some(call)));

@@ -246,10 +246,11 @@ impl Simulation<'_> {
     /// The `Stop` for a violation of `property`, in which `node` does what `description` says.
     pub(super) fn violation(&mut self, property: &str, node: usize, description: &str) -> Stop {
         self.run.failed_node = Some(node);
-        let (name, denials) =
-            (self.cluster.name_of(node), one_shot::denials(self.recent_denials(node)));
+        let name = self.cluster.name_of(node);
+        let denials = one_shot::denials(self.recent_denials(node));
         let reason = format!("At {}, {name} {description}. {denials}", time::shown(self.now));
-        let (reason, is_irrevocable) = (reason.trim_end().to_owned(), property != RECOVERS);
+        let reason = reason.trim_end().to_owned();
+        let is_irrevocable = property != RECOVERS;
         Stop::Violated(Violation { is_irrevocable, ..Violation::new(property, reason, None) })
     }
 
@@ -258,9 +259,10 @@ impl Simulation<'_> {
     pub(super) fn unusable(&mut self, node: usize, description: &str) -> Stop {
         self.flush_log(node);
         let log = Vec::from_iter(self.run.log_of(node).into_iter().map(|line| line.text.as_str()));
-        let (name, denials) =
-            (self.cluster.name_of(node), one_shot::denials(self.recent_denials(node)));
-        let (seed, log) = (self.plan.seed, one_shot::log_tail(&log));
+        let name = self.cluster.name_of(node);
+        let denials = one_shot::denials(self.recent_denials(node));
+        let seed = self.plan.seed;
+        let log = one_shot::log_tail(&log);
         Stop::Unusable(format!("with seed {seed}, {name} {description}. {denials}{log}"))
     }
 }

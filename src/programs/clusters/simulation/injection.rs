@@ -33,7 +33,10 @@ impl Simulation<'_> {
         leader: Option<usize>,
     ) -> Progress {
         let end = self.plan.faults[index].end.unwrap_or(self.plan.duration);
-        let Some(node) = leader.filter(|_| self.now < self.run.origin + end) else { return Ok(()) };
+        if self.now >= self.run.origin + end {
+            return Ok(());
+        }
+        let Some(node) = leader else { return Ok(()) };
         let Some(fault) = fault.at(node, self.cluster) else { return Ok(()) };
         self.record(Event::Leader { node });
         self.begin_fault(index, fault)
@@ -71,7 +74,8 @@ impl Simulation<'_> {
     }
 
     fn lose_power(&mut self, node: usize) -> Progress {
-        (self.machines[node].interface, self.machines[node].boot) = (None, None);
+        self.machines[node].interface = None;
+        self.machines[node].boot = None;
         self.machines[node].life.change(Transition::LosePower);
         self.kill(node);
         let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
@@ -100,7 +104,8 @@ impl Simulation<'_> {
     /// Begins the fault with the index `index` in the plan, and `kind` in the cluster file, at the
     /// server `node`.
     fn begin_user_fault(&mut self, index: usize, kind: usize, node: usize) -> Progress {
-        let (fault, position) = (&self.cluster.tasks.faults[kind], self.positions);
+        let fault = &self.cluster.tasks.faults[kind];
+        let position = self.positions;
         self.machines[node].may_stop_until = Some(Time::MAX);
         fault.signal.iter().for_each(|signal| self.send_signal(node, signal));
         let undo = fault.undo.get(node).copied();
@@ -139,7 +144,9 @@ impl Simulation<'_> {
                 let is_stopping = self.machines[node].life.is_up();
                 self.end_user_fault(node, None)?;
                 // The stop explains no exit of the process that follows a killed one.
-                self.machines[node].may_stop_until.take_if(|_| !is_stopping);
+                if !is_stopping {
+                    self.machines[node].may_stop_until = None;
+                }
                 self.start(node)?;
             }
             _ => {}
@@ -156,7 +163,9 @@ impl Simulation<'_> {
         if let Life::Stopped = machine.life {
             machine.life.change(Transition::Release);
             // A member that was removed may stop again until it has been added.
-            machine.may_stop_until.take_if(|_| undo.is_none());
+            if undo.is_none() {
+                machine.may_stop_until = None;
+            }
             self.start(node)?;
         }
         undo.map_or(Ok(()), |task| self.queue_task(*task, Purpose::UndoFault { is_retry: false }))

@@ -72,10 +72,13 @@ impl<'a> Links<'a> {
     /// Cuts a large TCP segment at a multiple of the segment size, or leaves it whole. Returns the
     /// part that is cut off.
     fn cut(&mut self, packet: &mut Packet) -> Option<Packet> {
-        let (random, cuts) =
-            (self.cuts.as_mut()?, packet.data().len().checked_sub(1)? / SEGMENT_SIZE);
-        (cuts > 0 && random.one_in(2))
-            .then(|| packet.split_off((1 + random.index(cuts)) * SEGMENT_SIZE))?
+        let random = self.cuts.as_mut()?;
+        let cuts = packet.data().len().checked_sub(1)? / SEGMENT_SIZE;
+        if cuts > 0 && random.one_in(2) {
+            packet.split_off((1 + random.index(cuts)) * SEGMENT_SIZE)
+        } else {
+            None
+        }
     }
 
     /// The times at which a packet arrives, and the kind of fault that hits it. The segments of
@@ -104,7 +107,9 @@ impl<'a> Links<'a> {
         let is_tcp = matches!(packet.payload, Payload::Tcp { .. });
         if is_tcp {
             arrival = arrival.max(*last_segment);
-            if let Some(cuts) = self.cuts.as_mut().filter(|_| !packet.data().is_empty()) {
+            if let Some(cuts) = &mut self.cuts
+                && !packet.data().is_empty()
+            {
                 let follows_at_once = last_data.is_some_and(|last| arrival <= last + WAKE_DELAY);
                 if follows_at_once && (is_rest || cuts.one_in(HELD_BACK_ONE_IN)) {
                     arrival += SEGMENT_GAP.start + cuts.below(SEGMENT_GAP.end - SEGMENT_GAP.start);
@@ -167,7 +172,8 @@ impl Simulation<'_> {
     }
 
     fn capture(&mut self, link: Link, packet: &Packet, fate: Fate) {
-        let (time, after) = (self.now, self.positions);
+        let time = self.now;
+        let after = self.positions;
         self.run.traffic.add(Sent { time, after, link, packet: packet.clone(), fate });
     }
 
@@ -208,11 +214,18 @@ impl Simulation<'_> {
     /// Schedules the arrivals of a packet, which is the rest of a segment if `is_rest`.
     fn transmit(&mut self, link @ [_, node]: Link, time: Time, (packet, is_rest): (&Packet, bool)) {
         let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
-        let arrival = arrivals.first().filter(|_| self.machines[node].interface.is_some());
-        self.capture(link, packet, arrival.map_or(Fate::IsLost, |time| Fate::Arrives(*time)));
+        let fate = match arrivals.first() {
+            Some(arrival) if self.machines[node].interface.is_some() => Fate::Arrives(*arrival),
+            _ => Fate::IsLost,
+        };
+        self.capture(link, packet, fate);
         let is_by_script =
             self.scripted.iter().filter_map(|(_, it)| it.links()).any(|it| it.contains(&link));
-        hit.filter(|_| !is_by_script).into_iter().for_each(|kind| self.note_hit(kind));
+        if let Some(kind) = hit
+            && !is_by_script
+        {
+            self.note_hit(kind);
+        }
         if hit == Some(Nemesis::Reset) {
             let ends = [packet.from, packet.to];
             self.reset_connections(&by_insertion([link]), &|it| {

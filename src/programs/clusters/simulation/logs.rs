@@ -32,7 +32,9 @@ impl Simulation<'_> {
         for (index, line) in lines.iter().enumerate() {
             let first = self.run.logs.len();
             self.take_line(node, line)?;
-            if let Some(logged) = self.run.logs.get_mut(first).filter(|_| index < early) {
+            if let Some(logged) = self.run.logs.get_mut(first)
+                && index < early
+            {
                 logged.after = Some(order.position(index, |counts| counts.stdout));
             }
         }

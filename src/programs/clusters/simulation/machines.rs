@@ -277,8 +277,9 @@ impl Simulation<'_> {
         let behaviours = self.test.behaviours();
         let mut launch =
             self.commands.launch(self.cluster, (node, program), &machine.folder, behaviours);
-        (launch.seed, launch.memory_max, launch.cpu_max) =
-            (seed, limits.memory_max, limits.of_step(true));
+        launch.seed = seed;
+        launch.memory_max = limits.memory_max;
+        launch.cpu_max = limits.of_step(true);
         let devices = Devices {
             disk: Some(machine.disk.clone()),
             interface: machine.interface.clone(),
@@ -295,8 +296,9 @@ impl Simulation<'_> {
         let process = self.tracer.spawn_with(&launch, devices).map_err(unusable)?;
         machine.life.change(Transition::Start(Box::new(process)));
         machine.starts += 1;
-        (machine.started, machine.is_reached, machine.last_harmless_denial) =
-            (self.now, false, None);
+        machine.started = self.now;
+        machine.is_reached = false;
+        machine.last_harmless_denial = None;
         self.work += START_WORK;
         if self.machines[node].starts > 1 && task.is_none() {
             self.record(Event::Restart { node, is_upgrade });
@@ -324,8 +326,8 @@ impl Simulation<'_> {
     /// Kills a node's processes. The node's machine closes their sockets, if it still has power.
     pub(super) fn kill(&mut self, node: usize) {
         self.machines[node].life.change(Transition::Kill);
-        let (wake, timeout) =
-            (self.machines[node].wake.take(), self.machines[node].ready_timeout.take());
+        let wake = self.machines[node].wake.take();
+        let timeout = self.machines[node].ready_timeout.take();
         self.queue.cancel(wake);
         self.queue.cancel(timeout);
         self.flush_log(node);
@@ -353,8 +355,11 @@ impl Simulation<'_> {
             Role::Server(_) => self.log_line(node, line),
             Role::Tasks => {
                 self.log_line(node, line);
-                let job = self.machines[node].jobs.front_mut().filter(|_| !line.trim().is_empty());
-                job.into_iter().for_each(|job| line.clone_into(&mut job.last_line));
+                if let Some(job) = self.machines[node].jobs.front_mut()
+                    && !line.trim().is_empty()
+                {
+                    line.clone_into(&mut job.last_line);
+                }
             }
             Role::Client(_) => self.take_event(node, line)?,
         }
@@ -379,7 +384,8 @@ impl Simulation<'_> {
             }
             _ => process.step(self.now * NANOSECONDS),
         };
-        (machine.unsupported_call, machine.denials) = (output.unsupported_call, output.denials);
+        machine.unsupported_call = output.unsupported_call;
+        machine.denials = output.denials;
         machine.retried_call = output.retried_call;
         if self.test.behaviours().notes_obstacles && !output.refused_calls.is_empty() {
             let names = output.refused_calls.into_iter().map(str::to_owned);

@@ -47,7 +47,8 @@ impl Simulation<'_> {
     pub(super) fn take_assertions(&mut self, node: usize) -> Progress {
         let Some(output) = &mut self.machines[node].assertions else { return Ok(()) };
         let reported = output.take().map_err(|error| {
-            let (name, path) = (self.cluster.name_of(node), assertions::PATH);
+            let name = self.cluster.name_of(node);
+            let path = assertions::PATH;
             Stop::Incomplete(format!("the assertions of {name} in {path} can't be read: {error}"))
         })?;
         for assertion in reported {
@@ -109,11 +110,12 @@ impl Simulation<'_> {
     /// The `Stop` for a self-checking `client` that hangs: in the call with the index `call`, or
     /// else in its last checks.
     pub(super) fn hang(&mut self, client: usize, call: Option<usize>) -> Stop {
-        let (name, seconds) =
-            (self.cluster.name_of(client), time::in_seconds(self.cluster.step_timeout));
+        let name = self.cluster.name_of(client);
+        let seconds = time::in_seconds(self.cluster.step_timeout);
         let what = match call.map(|call| &self.run.calls[call]) {
             Some(call) => {
-                let (operation, begin) = (call.function(), time::shown(call.invoked.time));
+                let operation = call.function();
+                let begin = time::shown(call.invoked.time);
                 format!("The `{operation}` that {name} begins at {begin} does not end")
             }
             None if self.cluster.script() == Some(client) => "The script does not return".into(),
@@ -123,14 +125,15 @@ impl Simulation<'_> {
             return stop;
         }
         self.run.failed_node = Some(client);
-        let mut reason = match self.do_all_threads_wait() {
-            true => format!(
+        let mut reason = if self.do_all_threads_wait() {
+            format!(
                 "{what}. All threads wait without a timeout, as after a deadlock or a lost wake-up."
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "{what}, not even within {seconds} s after the recovery. Some thread can still \
                  wake up. If {name} only needs longer, raise the step timeout."
-            ),
+            )
         };
         for (_, fault) in &self.scripted {
             reason +=

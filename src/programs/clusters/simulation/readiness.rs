@@ -8,8 +8,9 @@ use crate::harness::time;
 impl Simulation<'_> {
     /// Schedules the timeout by which a server must be ready, unless one is pending.
     pub(super) fn await_readiness(&mut self, node: usize) {
-        let server = self.cluster.nodes[node].server();
-        if let Some(server) = server.filter(|_| self.machines[node].ready_timeout.is_none()) {
+        if let Some(server) = self.cluster.nodes[node].server()
+            && self.machines[node].ready_timeout.is_none()
+        {
             // Faults may keep a restarted server from getting ready.
             let calm = match self.phase {
                 Phase::Load => self.run.origin + self.plan.duration,
@@ -23,16 +24,22 @@ impl Simulation<'_> {
     /// What a server has yet to do to be ready, such as `listen at port 80`; `None` if it is ready.
     /// Only the server's first start must log the text of `ready`.
     fn missing_readiness(&self, node: usize) -> Option<String> {
-        let (server, machine) = (self.cluster.nodes[node].server()?, &self.machines[node]);
+        let server = self.cluster.nodes[node].server()?;
+        let machine = &self.machines[node];
         let serves = |port: &u16| machine.interface.as_ref().is_some_and(|it| it.serves(*port));
-        let port = server.port.filter(|port| !serves(port));
-        let text = server.log.as_ref().filter(|_| !machine.has_logged_readiness);
-        port.map(|port| format!("listen at port {port}"))
-            .or_else(|| Some(format!("log \"{}\"", text?)))
-            .or_else(|| {
-                (server.port.is_none() && machine.stdout == Stdout::Libtest)
-                    .then(|| "begin its closure".to_owned())
-            })
+        if let Some(port) = server.port
+            && !serves(&port)
+        {
+            Some(format!("listen at port {port}"))
+        } else if let Some(text) = &server.log
+            && !machine.has_logged_readiness
+        {
+            Some(format!("log \"{text}\""))
+        } else if server.port.is_none() && machine.stdout == Stdout::Libtest {
+            Some("begin its closure".to_owned())
+        } else {
+            None
+        }
     }
 
     pub(super) fn note_readiness(&mut self, node: usize) -> Progress {

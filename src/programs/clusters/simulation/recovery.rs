@@ -146,10 +146,15 @@ impl Simulation<'_> {
             let end_of_load = self.run.origin + self.plan.duration;
             assumed.end_of_faults = actual.end_of_faults.map(|end| end.min(end_of_load));
         }
-        let [outages, assumed_outages] = [actual, assumed].map(|start| match is_checked {
-            true => recovery::outages(self.cluster, &self.run, start, &is_excused),
-            false => Vec::new(),
-        });
+        let outages_from = |start| {
+            if is_checked {
+                recovery::outages(self.cluster, &self.run, start, &is_excused)
+            } else {
+                Vec::new()
+            }
+        };
+        let outages = outages_from(actual);
+        let assumed_outages = outages_from(assumed);
         let early = if outages.is_empty() { assumed_outages.first() } else { None };
         self.run.impatient = early.map(|outage| self.run.calls[outage.call].client);
         let mut machines = Vec::new();

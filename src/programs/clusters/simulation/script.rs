@@ -22,7 +22,7 @@ impl Simulation<'_> {
     /// Schedules the start of the script's `node` for the beginning of the load.
     pub(super) fn schedule_script(&mut self, node: usize) {
         self.machines[node].life.change(Transition::Schedule);
-        self.run.last_answer = self.cluster.has_only_script().then_some(0);
+        self.run.last_answer = if self.cluster.has_only_script() { Some(0) } else { None };
         self.schedule(self.run.origin, Pending::Start { node });
         self.schedule(self.deadline_of_script(0), Pending::ScriptTimeout { node });
     }
@@ -73,9 +73,10 @@ impl Simulation<'_> {
     /// script has stopped has exited, so that the next request can't reach the old process.
     /// The server gets as long for that as it has for a start, and is then killed.
     pub(super) fn take_action(&mut self, action: Action, requested: Time) -> Progress {
-        let Some(script) = self.cluster.script().filter(|_| self.is_script_running()) else {
+        let Some(script) = self.cluster.script() else { return Ok(()) };
+        if !self.is_script_running() {
             return Ok(());
-        };
+        }
         if let Action::Start(name) = &action
             && let node = self.target_named(name)?
             && self.has(&Fault::Stop(node))
@@ -168,7 +169,8 @@ impl Simulation<'_> {
         }
         let mut links = BTreeSet::new();
         for (from, to) in one.iter().flat_map(|from| other.iter().map(move |to| (from, to))) {
-            let (from, to) = (self.node_named(from)?, self.node_named(to)?);
+            let from = self.node_named(from)?;
+            let to = self.node_named(to)?;
             links.extend([[from, to], [to, from]]);
         }
         Ok(links)

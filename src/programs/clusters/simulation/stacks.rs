@@ -25,7 +25,8 @@ pub fn take_stacks(test: &Test, commands: &Commands, trace: &Trace) -> Option<St
             stacks.threads = threads.map(|(node, thread)| Waiter::new(node, thread)).collect();
         }
         let run = simulation.finish(stop, folder).run;
-        (run.digest == trace.run.digest && run.events == trace.run.events).then_some(stacks)
+        let is_repeated = run.digest == trace.run.digest && run.events == trace.run.events;
+        if is_repeated { Some(stacks) } else { None }
     });
     repeated.ok()?
 }

@@ -193,10 +193,10 @@ impl Simulation<'_> {
     pub(super) fn retry_undo(&mut self, task: TaskId) -> Progress {
         let jobs = &self.machines[self.cluster.tasks.all[task.0].node].jobs;
         let is_due = self.undos.is_owed(task) && !self.are_undos_given_up();
-        match is_due && jobs.iter().all(|job| job.task != task) {
-            true => self.queue_task(task, Purpose::UndoFault { is_retry: true }),
-            false => Ok(()),
+        if is_due && jobs.iter().all(|job| job.task != task) {
+            self.queue_task(task, Purpose::UndoFault { is_retry: true })?;
         }
+        Ok(())
     }
 
     /// Whether the fault with the index `kind` in the cluster file has a command that has not

@@ -90,9 +90,11 @@ impl Flow {
         if matches!(fate, Fate::Arrives(_)) {
             return self.lost.take_if(|lost| *lost >= sequence).map(|_| Kind::Resumes);
         }
-        let is_first = self.lost.is_none();
-        self.lost.get_or_insert(sequence);
-        is_first.then_some(Kind::Stalls)
+        if self.lost.is_some() {
+            return None;
+        }
+        self.lost = Some(sequence);
+        Some(Kind::Stalls)
     }
 }
 
@@ -110,7 +112,10 @@ impl Connection {
     /// Marks those `events` as lost whose messages are overtaken by `sent`, if that is forged.
     fn note_overtaken(&mut self, sent: &Sent, events: &mut [WireEvent]) {
         self.in_flight.retain(|(_, arrival)| *arrival > sent.time);
-        for (index, _) in self.in_flight.iter().filter(|_| sent.fate == Fate::IsForged) {
+        if sent.fate != Fate::IsForged {
+            return;
+        }
+        for (index, _) in &self.in_flight {
             if let WireEvent { kind: Kind::Sends { is_lost, .. }, link, .. } = &mut events[*index] {
                 *is_lost |= *link == sent.link;
             }
@@ -122,14 +127,14 @@ impl Connection {
         let [low, high] = &mut self.flows;
         let (own, other) =
             if sent.packet.from < sent.packet.to { (low, high) } else { (high, low) };
-        let (mut kinds, is_lost) = (Vec::new(), sent.fate == Fate::IsLost);
+        let mut kinds = Vec::new();
+        let is_lost = sent.fate == Fate::IsLost;
         match *segment {
             _ if self.is_reset => {}
             Segment::Syn { .. } | Segment::SynAck { .. } => {
-                let port = sent.packet.to.port();
-                kinds.extend(
-                    (!own.has_begun && !other.has_begun).then_some(Kind::Connects { port }),
-                );
+                if !own.has_begun && !other.has_begun {
+                    kinds.push(Kind::Connects { port: sent.packet.to.port() });
+                }
                 kinds.extend(own.note_delivery(0, sent.fate));
                 own.has_begun = true;
             }
@@ -145,11 +150,15 @@ impl Connection {
                 let is_new = sequence >= own.end;
                 if is_new && !bytes.is_empty() {
                     let begins = own.last_data.is_none_or(|last| last + MESSAGE_GAP < sent.time);
-                    let line = first_line(bytes).filter(|_| begins);
-                    kinds.extend(line.map(|line| Kind::Sends { line, is_lost }));
-                    (own.last_data, other.last_data) = (Some(sent.time), None);
+                    if begins && let Some(line) = first_line(bytes) {
+                        kinds.push(Kind::Sends { line, is_lost });
+                    }
+                    own.last_data = Some(sent.time);
+                    other.last_data = None;
                 }
-                kinds.extend((is_new && fin).then_some(Kind::Closes));
+                if is_new && fin {
+                    kinds.push(Kind::Closes);
+                }
                 // The original of a lost retransmission may have arrived.
                 if is_new || !is_lost {
                     kinds.extend(own.note_delivery(sequence, sent.fate));

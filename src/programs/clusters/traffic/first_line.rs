@@ -25,8 +25,10 @@ pub fn first_line(message: &[u8]) -> Option<String> {
         return Some(shortened(if words.is_empty() { first } else { &words }, LINE_MAX));
     }
     let needed = if text.contains('\n') { TEXT_MIN } else { LINE_MAX };
-    (!first.is_empty() && text.len() >= needed.min(message.len()))
-        .then(|| shortened(first, LINE_MAX))
+    if first.is_empty() || text.len() < needed.min(message.len()) {
+        return None;
+    }
+    Some(shortened(first, LINE_MAX))
 }
 
 #[cfg(test)]
