@@ -77,7 +77,8 @@ impl Measurement {
 fn measure(name: &str, options: &str, node: &Path) {
     let this = std::env::current_exe().expect("it has a path");
     let baseline = std::env::var_os("SEEDBED_BASELINE").map(PathBuf::from);
-    let (mut own, mut others) = (Vec::new(), Vec::new());
+    let mut own = Vec::new();
+    let mut others = Vec::new();
     for _ in 0..ROUNDS {
         own.push(Measurement::of_node(&this, options, node));
         others.extend(baseline.iter().map(|other| Measurement::of_node(other, options, node)));
@@ -108,7 +109,8 @@ fn measure_cluster(name: &str, options: &str, folder: &Path) {
         };
         Measurement::median((0..ROUNDS).map(round).collect()).expect("there are rounds")
     });
-    let [speed, long_speed] = [&usual, &long].map(|it| it.rate("simulated_seconds"));
+    let speed = usual.rate("simulated_seconds");
+    let long_speed = long.rate("simulated_seconds");
     println!("{name:<15} {:>13.2} {speed:>12.1} {long_speed:>19.1}", usual.seconds);
 }
 

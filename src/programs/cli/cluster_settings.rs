@@ -9,8 +9,8 @@ use crate::harness::options::arguments::is_given;
 use crate::harness::options::table::{self, Row, Values};
 use crate::harness::settings::Nemesis;
 
-/// The options outside the table that only a program has, each with the reason why a cluster refuses
-/// it.
+/// The options outside the table that only a program has, each with the reason why a cluster
+/// refuses it.
 const OF_PROGRAMS: [(&str, &str); 3] = [
     ("nodes", "the file lists the servers"),
     ("bin", "the file has the commands"),

@@ -99,7 +99,8 @@ pub fn augment(command: clap::Command) -> clap::Command {
 /// The command for a `line` of the shell. A plain one gets no shell, which saves time in each
 /// state.
 fn shell_command(option: &str, line: &str) -> Result<Command, String> {
-    let plain = shlex::split(line).filter(|_| !line.contains(|it| SHELL_CHARACTERS.contains(it)));
+    let needs_shell = line.contains(|it| SHELL_CHARACTERS.contains(it));
+    let plain = if needs_shell { None } else { shlex::split(line) };
     let words = match plain {
         Some(words) if words.is_empty() => return Err(format!("`--{option}` needs a command")),
         Some(words) if !words[0].contains('/') && which::which(&words[0]).is_ok() => words,

@@ -137,8 +137,8 @@ impl<T: Show> Reporter<'_, T> {
         written.map(|()| outcome)
     }
 
-    /// Has the driver conclude `outcome`, and prints its text. Returns its JSON and whether its files
-    /// are written, since a failure is worth printing without them.
+    /// Has the driver conclude `outcome`, and prints its text. Returns its JSON and whether its
+    /// files are written, since a failure is worth printing without them.
     fn report(&mut self, outcome: &mut Outcome<T>) -> (Value, Result<(), Error>) {
         let Driver { test, programs, .. } = *self.driver;
         let options = self.options;
@@ -187,8 +187,8 @@ impl<T: Show> Reporter<'_, T> {
         self.cases.push(TestCase { suite: name, name: numbered, time, problem });
     }
 
-    /// Runs the seeds. With `--keep-going`, each kind of failure is saved and printed as soon as it is
-    /// found, and the JSON of each is returned too.
+    /// Runs the seeds. With `--keep-going`, each kind of failure is saved and printed as soon as it
+    /// is found, and the JSON of each is returned too.
     fn find_all(&mut self, seeds: &Seeds) -> Result<(Failures<T>, Vec<Value>), Error> {
         let driver = self.driver;
         let mut reports = Vec::new();

@@ -59,8 +59,8 @@ impl Command {
     }
 }
 
-/// The error for a command line with an option that needs a trace of unchanged code, if its argument
-/// is none.
+/// The error for a command line with an option that needs a trace of unchanged code, if its
+/// argument is none.
 pub fn refusal(matches: &ArgMatches) -> Option<String> {
     let command = Command::of(matches)?;
     let (Command::Replay(_, permission, _) | Command::Shrink(_, permission)) = &command else {

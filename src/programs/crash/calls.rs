@@ -99,7 +99,10 @@ impl CallLog {
     }
 
     fn outcome_of(&self, call: &Call) -> Option<Outcome> {
-        let Injection { index, error, .. } = self.injection.filter(|_| call.point.can_fail())?;
+        let Injection { index, error, .. } = self.injection?;
+        if !call.point.can_fail() {
+            return None;
+        }
         let mut short_write = self.short_write.borrow_mut();
         match call.short_length() {
             _ if call.number != index + 1 => {

@@ -1,5 +1,6 @@
 //! The course of a crash test: its setup, its controls, the search of all states, and its report.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -106,13 +107,19 @@ fn failures(
             Ok(())
         })?;
     }
-    let (test, mut failures) = (states.workload.test, Vec::new());
+    let test = states.workload.test;
+    let mut failures = Vec::new();
     for (number, Group { example, ending, is_written, states }) in (1..).zip(groups) {
         let is_saved = is_written && number <= SHOWN_MAX;
-        let mut folder = is_saved.then(|| options.out.join(format!("failure-{number}")));
-        if let Err(error) = folder.iter().try_for_each(|it| saved::save(test, &example, it)) {
-            unwritten.get_or_insert(error);
-            folder = None;
+        let mut folder = None;
+        if is_saved {
+            let path = options.out.join(format!("failure-{number}"));
+            match saved::save(test, &example, &path) {
+                Ok(()) => folder = Some(path),
+                Err(error) => {
+                    unwritten.get_or_insert(error);
+                }
+            }
         }
         let State { id, promises, outage, recovery, .. } = example;
         failures.push(Failure {
@@ -196,7 +203,8 @@ impl Test {
     ) -> Result<Report, String> {
         let scratch = scratch::folder().map_err(uncopied)?;
         scratch::set_mode(scratch.path(), 0o711).map_err(uncopied)?;
-        let (prepared, end) = (scratch.path().join("prepared"), scratch.path().join("end"));
+        let prepared = scratch.path().join("prepared");
+        let end = scratch.path().join("end");
         let of_user = self.folder.iter().map(|folder| folder.join(FAILURES));
         let own = [scratch.path().to_owned()].into_iter().chain(options.out.canonicalize());
         self.prepare(&prepared, &Vec::from_iter(of_user.chain(own)), options, supervisor_failure)?;
@@ -226,10 +234,13 @@ impl Test {
             None if findings.early_end.is_some() => Verdict::incomplete("interrupted"),
             None => controls.verdict(&findings.uncovered_reads, &search, &mut caveats)?,
         };
+        let mut coverage = None;
+        let mut uncovered = BTreeSet::new();
         // How far the runs have got before an early end depends on the number of jobs.
-        let whole = findings.early_end.is_none().then_some((search.coverage, search.uncovered));
-        let (coverage, uncovered) = whole.unzip();
-        let mut uncovered = uncovered.unwrap_or_default();
+        if findings.early_end.is_none() {
+            coverage = Some(search.coverage);
+            uncovered = search.uncovered;
+        }
         uncovered.extend(recording.uncovered.iter().cloned());
         // The limit may hide a milder cause. Without a failure, the verdict names it.
         if search.has_overflowed && coverage.is_some() && !failures.is_empty() {
@@ -245,7 +256,7 @@ impl Test {
             coverage,
             caveats,
             uncovered: uncovered.into_iter().collect(),
-            page: (!failures.is_empty()).then(|| options.out.join("report.html")),
+            page: if failures.is_empty() { None } else { Some(options.out.join("report.html")) },
             failures,
             unwritten,
             ..Report::new(self, verdict)

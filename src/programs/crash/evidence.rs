@@ -163,7 +163,7 @@ impl Controls<'_> {
         }
         let Recording { calls, promises, leaves_process, mapped, .. } = self.states.recording;
         // A closure's promises are never buffered.
-        let printed = (!self.checks.test.has_closures).then_some(promises);
+        let printed = if self.checks.test.has_closures { None } else { Some(promises) };
         let flushed = self.states.workload.run_line_buffered(self.states.recording)?;
         let is_buffered = flushed.is_some_and(|flushed| !promises.come_as_in(&flushed.promises));
         caveats.extend(printed.and_then(Promises::caveat));
@@ -177,14 +177,22 @@ impl Controls<'_> {
         let orphan = "after a disk error, the command succeeds and leaves a process behind: wait \
                       for it, or end it";
         let is_sample = self.states.moments.len() <= calls.len();
-        let missing = [
-            printed.and_then(|promises| promises.missing_evidence(calls.len())),
-            is_buffered.then_some(buffered),
-            leaves_process.then_some("the command leaves a process behind: wait for it, or end it"),
-            search.leaves_process.then_some(orphan),
-            search.has_overflowed.then_some(overflow),
-            is_sample.then_some("only a sample of the points is tried"),
-        ];
-        Ok(missing.into_iter().flatten().next().map_or(Verdict::Holds, Verdict::incomplete))
+        let missing = if let Some(reason) = printed.and_then(|it| it.missing_evidence(calls.len()))
+        {
+            reason
+        } else if is_buffered {
+            buffered
+        } else if *leaves_process {
+            "the command leaves a process behind: wait for it, or end it"
+        } else if search.leaves_process {
+            orphan
+        } else if search.has_overflowed {
+            overflow
+        } else if is_sample {
+            "only a sample of the points is tried"
+        } else {
+            return Ok(Verdict::Holds);
+        };
+        Ok(Verdict::incomplete(missing))
     }
 }

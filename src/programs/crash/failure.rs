@@ -56,8 +56,12 @@ fn number_of(operation: &LostOperation) -> Option<usize> {
 /// The last `most` of `lines`, after a line that counts the others.
 fn last_lines(lines: Vec<String>, most: usize) -> Vec<String> {
     let omitted = lines.len().saturating_sub(most);
-    let count = (omitted > 0).then(|| format!("... {omitted} more"));
-    count.into_iter().chain(lines.into_iter().skip(omitted)).collect()
+    let mut last = Vec::new();
+    if omitted > 0 {
+        last.push(format!("... {omitted} more"));
+    }
+    last.extend(lines.into_iter().skip(omitted));
+    last
 }
 
 impl Outage {
@@ -217,11 +221,12 @@ impl Failure {
         for (label, program, outage) in self.outages() {
             let calls = outage.last_calls(most);
             let omitted = outage.point - 1 - calls.len();
-            let count = (omitted > 0).then(|| format!("... {}", counted(omitted, "earlier call")));
-            parts.push((
-                label,
-                count.into_iter().chain(calls.iter().map(Call::to_string)).collect(),
-            ));
+            let mut lines = Vec::new();
+            if omitted > 0 {
+                lines.push(format!("... {}", counted(omitted, "earlier call")));
+            }
+            lines.extend(calls.iter().map(Call::to_string));
+            parts.push((label, lines));
             parts.extend(outage.parts(program, most));
         }
         parts.into_iter().chain(self.results(most)).collect()

@@ -140,7 +140,8 @@ impl Group {
         if !self.is_written
             && let Ok(state) = states.find(tracer, self.example.id)
         {
-            (self.example, self.is_written) = (state, true);
+            self.example = state;
+            self.is_written = true;
         }
     }
 }
@@ -170,7 +171,8 @@ pub fn check_all(
             scope.spawn(|| with_tracer(work).map_err(|_| std::iter::from_fn(next_order).count()));
         }
         supervised(move |tracer| {
-            let (awaited, findings) = Default::default();
+            let awaited = VecDeque::new();
+            let findings = Findings::default();
             let mut collector = Collector { states, tracer, options, orders, awaited, findings };
             match produce(&mut collector).and_then(|()| collector.collect(0)) {
                 _ if interrupted() => collector.findings.early_end = Some(EarlyEnd::Interrupt),

@@ -21,8 +21,11 @@ impl Size {
     /// The size of all that is below `folder`, without the paths `omitted`. Counting ends soon
     /// after a limit is exceeded.
     pub fn of(folder: &Path, omitted: &[PathBuf]) -> Size {
-        let (mut size, mut unvisited) = (Size::default(), vec![folder.to_owned()]);
-        while let Some(path) = unvisited.pop().filter(|_| size.excess().is_none()) {
+        let mut size = Size::default();
+        let mut unvisited = vec![folder.to_owned()];
+        while let Some(path) = unvisited.pop()
+            && size.excess().is_none()
+        {
             let Ok(metadata) = path.symlink_metadata() else { continue };
             size.entries += 1;
             size.bytes += stored_bytes(&metadata);
@@ -39,8 +42,10 @@ impl Size {
     pub fn excess(self) -> Option<String> {
         if self.bytes > MEGABYTES_MAX * 1_000_000 {
             Some(format!("more than {MEGABYTES_MAX} MB"))
+        } else if self.entries > ENTRIES_MAX {
+            Some(format!("more than {ENTRIES_MAX} files"))
         } else {
-            (self.entries > ENTRIES_MAX).then(|| format!("more than {ENTRIES_MAX} files"))
+            None
         }
     }
 

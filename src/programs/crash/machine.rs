@@ -91,7 +91,8 @@ impl<'a> Machine<'a> {
         tracer: &'a Tracer,
         root: &'a Path,
     ) -> Result<Machine<'a>, String> {
-        let (folder, memory) = (root.join(FOLDER), root.join(SHM));
+        let folder = root.join(FOLDER);
+        let memory = root.join(SHM);
         let created = [&folder, &memory]
             .into_iter()
             .try_for_each(fs::create_dir_all)
@@ -119,7 +120,7 @@ impl<'a> Machine<'a> {
         };
         // Only a supervised program finds a path in the copy of the folder.
         let is_path = command.words[0].contains('/') && !test.has_closures;
-        let starter = is_path.then(|| "/usr/bin/env".to_owned());
+        let starter = if is_path { Some("/usr/bin/env".to_owned()) } else { None };
         let mut words = starter.into_iter().chain(command.words.iter().cloned());
         let program = PathBuf::from(words.next().unwrap_or_default());
         let mut launch = Launch::new(program, self.root.join(FOLDER));
@@ -129,11 +130,10 @@ impl<'a> Machine<'a> {
         launch.environment.extend(test.environment.clone());
         launch.environment.extend(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
         launch.environment.extend(command.environment.clone());
-        (launch.seed, launch.rules) = (digest_of(&(test.seed, role as i64)), Rules::V6);
-        (launch.memory_max, launch.cpu_max) = (
-            test.limits.memory_max,
-            test.limits.of_step(matches!(role, Role::Setup | Role::Command)),
-        );
+        launch.seed = digest_of(&(test.seed, role as i64));
+        launch.rules = Rules::V6;
+        launch.memory_max = test.limits.memory_max;
+        launch.cpu_max = test.limits.of_step(matches!(role, Role::Setup | Role::Command));
         launch
     }
 

@@ -31,12 +31,14 @@ fn outcome(call: &Call, outage: &Outage) -> &'static str {
 
 /// The table of the calls before `outage`, with a row for each gap between them.
 fn table_of_calls(label: &str, outage: &Outage) -> String {
-    let (mut rows, mut next) = (String::new(), 1);
+    let mut rows = String::new();
+    let mut next = 1;
     for call in &outage.calls {
         if let omitted @ 1.. = call.number - std::mem::replace(&mut next, call.number + 1) {
             rows += &format!("<tr><td>survived</td><td>... {omitted} more</td></tr>");
         }
-        let (outcome, call) = (outcome(call, outage), escaped(&call.to_string()));
+        let outcome = outcome(call, outage);
+        let call = escaped(&call.to_string());
         rows += &format!("<tr class='{outcome}'><td>{outcome}</td><td>{call}</td></tr>");
     }
     format!("<dt>{label}</dt><dd><div class='calls' tabindex='0'><table>{rows}</table></div></dd>")
@@ -44,16 +46,19 @@ fn table_of_calls(label: &str, outage: &Outage) -> String {
 
 fn row((label, lines): Part) -> String {
     let text = lines.join("\n");
-    match lines.is_empty() {
-        true => String::new(),
-        false => format!("<dt>{label}</dt><dd><pre class='{label}'>{}</pre></dd>", escaped(&text)),
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("<dt>{label}</dt><dd><pre class='{label}'>{}</pre></dd>", escaped(&text))
     }
 }
 
 fn section((number, failure): (usize, &Failure)) -> String {
     let mut rows = String::new();
     for (label, program, outage) in failure.outages() {
-        rows.extend((!outage.calls.is_empty()).then(|| table_of_calls(label, outage)));
+        if !outage.calls.is_empty() {
+            rows += &table_of_calls(label, outage);
+        }
         rows.extend(outage.parts(program, ITEMS_MAX).map(row));
     }
     rows.extend(failure.results(ITEMS_MAX).map(row));
@@ -64,7 +69,8 @@ fn section((number, failure): (usize, &Failure)) -> String {
 impl Report {
     /// Writes the report as a self-contained HTML page.
     pub fn write_page(&self, path: &Path) -> Result<(), String> {
-        let (title, notes) = (self.heading(), self.notes().join("\n"));
+        let title = self.heading();
+        let notes = self.notes().join("\n");
         let sections = String::from_iter((1..).zip(&self.failures).take(ITEMS_MAX).map(section));
         let texts = [("title", title.as_str()), ("notes", notes.as_str())];
         let page = markup::page_with_assets(TEMPLATE, &[ASSETS], &texts, &Value::Null);

@@ -50,7 +50,7 @@ impl Promises {
         let latest = self.calls_before.last().copied().unwrap_or(0);
         let bytes: usize = output.stdout.iter().map(|line| line.len() + 1).sum();
         let commits = commits_in(&calls[latest..]);
-        let batch = output.lines_at_once.filter(|_| bytes >= FULL_BUFFER || commits > 1);
+        let batch = if bytes >= FULL_BUFFER || commits > 1 { output.lines_at_once } else { None };
         if batch.is_some_and(|lines| 2 * commits > lines) {
             self.end_of_late_batches = self.lines.len() + output.stdout.len();
         }

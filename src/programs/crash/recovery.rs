@@ -30,7 +30,8 @@ pub fn sample(
     while distinct.len() > test.recoveries.saturating_mul(OBSERVED_PER_STATE) {
         distinct.swap_remove(random.index(distinct.len()));
     }
-    let (observed, mut kinds) = (SmallSet::from_iter(distinct), BTreeMap::<_, Vec<_>>::new());
+    let observed = SmallSet::from_iter(distinct);
+    let mut kinds = BTreeMap::<_, Vec<_>>::new();
     states.visit(tracer, Series::Plain, &mut |candidate| {
         let position = candidate.id.position;
         if observed.contains(&position) {

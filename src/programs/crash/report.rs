@@ -56,13 +56,16 @@ impl Coverage {
     }
 
     /// The clauses that say which faults of `test` have not happened.
-    pub fn caveats(&self, test: &Test) -> impl Iterator<Item = String> {
-        let limits = self
-            .limits
-            .iter()
-            .map(|(clause, runs)| format!("in {} {clause}", counted(*runs, "run")));
+    pub fn caveats(&self, test: &Test) -> Vec<String> {
+        let mut caveats = Vec::new();
+        for (clause, runs) in self.limits.iter() {
+            caveats.push(format!("in {} {clause}", counted(*runs, "run")));
+        }
         let no_recovery = "no recovery is crashed, since the check changes no file where it passes";
-        limits.chain((test.recoveries > 0 && self.recoveries == 0).then(|| no_recovery.to_owned()))
+        if test.recoveries > 0 && self.recoveries == 0 {
+            caveats.push(no_recovery.to_owned());
+        }
+        caveats
     }
 
     fn note(&self) -> Option<String> {
@@ -116,7 +119,7 @@ impl Report {
             verdict,
             harshest: test.harshest,
             has_disk_errors: test.has_disk_errors,
-            missing_switch: (test.recoveries == 0).then_some(switch),
+            missing_switch: if test.recoveries == 0 { Some(switch) } else { None },
             points: 0,
             tried_points: 0,
             states: 0,
@@ -133,13 +136,17 @@ impl Report {
 
     /// The first line of the report.
     pub fn heading(&self) -> String {
-        let (states, points) = (counted(self.states, "state"), counted(self.points, "point"));
-        let extent = match self.tried_points < self.points {
-            true => format!("{states} at {} of {points}", self.tried_points),
-            false => format!("{states} at {points}"),
+        let states = counted(self.states, "state");
+        let points = counted(self.points, "point");
+        let extent = if self.tried_points < self.points {
+            format!("{states} at {} of {points}", self.tried_points)
+        } else {
+            format!("{states} at {points}")
         };
-        let uncovered = (!self.uncovered.is_empty()).then_some("faults do not cover all writes");
-        let caveats = Vec::from_iter(self.caveats.iter().map(String::as_str).chain(uncovered));
+        let mut caveats = Vec::from_iter(self.caveats.iter().map(String::as_str));
+        if !self.uncovered.is_empty() {
+            caveats.push("faults do not cover all writes");
+        }
         let result = match &self.verdict {
             Verdict::Holds if caveats.is_empty() => format!("no failure in {extent}"),
             Verdict::Holds => format!("no failure in {extent}, but {}", caveats.join(", and ")),
@@ -158,7 +165,8 @@ impl Report {
         let errors = match &self.coverage {
             Some(Coverage { disk_errors: 0, .. }) => None,
             Some(coverage) => Some(counted(coverage.disk_errors, "disk error")),
-            None => self.has_disk_errors.then(|| "disk errors".to_owned()),
+            None if self.has_disk_errors => Some("disk errors".to_owned()),
+            None => None,
         };
         let tried = match (self.harshest, errors) {
             (Severity::Crash, None) => "only crashes".to_owned(),
@@ -172,9 +180,12 @@ impl Report {
                 format!("crashes, {errors} and power losses")
             }
         };
-        match self.missing_switch.filter(|_| self.verdict == Verdict::Holds) {
-            Some(switch) => format!("{tried}; none in the recovery without `{switch}`"),
-            None => tried,
+        if let Some(switch) = self.missing_switch
+            && self.verdict == Verdict::Holds
+        {
+            format!("{tried}; none in the recovery without `{switch}`")
+        } else {
+            tried
         }
     }
 
@@ -186,16 +197,22 @@ impl Report {
             }
             way => format!("no fault undoes {way}"),
         });
-        let early_end = self.early_end.filter(|_| !self.failures.is_empty()).map(|early_end| {
+        let mut notes = Vec::from_iter(uncovered);
+        if let Some(early_end) = self.early_end
+            && !self.failures.is_empty()
+        {
             let why = match early_end {
                 EarlyEnd::SlowChecks => "because several checks hang or exceed a limit",
                 EarlyEnd::FirstFailure => "at its first failure",
                 EarlyEnd::Interrupt => "because it was interrupted",
             };
-            format!("the search has ended early, {why}: it may lack failures, and milder causes")
-        });
-        let coverage = self.coverage.as_ref().and_then(Coverage::note);
-        uncovered.chain(early_end).chain(coverage).chain(self.unwritten.clone()).collect()
+            notes.push(format!(
+                "the search has ended early, {why}: it may lack failures, and milder causes"
+            ));
+        }
+        notes.extend(self.coverage.as_ref().and_then(Coverage::note));
+        notes.extend(self.unwritten.clone());
+        notes
     }
 
     /// The lines that describe the failures.

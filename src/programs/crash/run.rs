@@ -152,7 +152,7 @@ impl Workload<'_> {
         // A program may behave otherwise at a terminal.
         let is_same =
             flushed.calls == recording.calls && flushed.promises.lines == recording.promises.lines;
-        Ok(is_same.then_some(flushed))
+        Ok(if is_same { Some(flushed) } else { None })
     }
 
     /// Runs `program` on the disk that `fault` needs, and calls `visit` at each moment.
@@ -169,7 +169,8 @@ impl Workload<'_> {
         };
         let root = self.new_root();
         copy_directory(start, &root, &[]).map_err(uncopied)?;
-        let (disk, log) = (&disk_of(self.test, &root, fault)?, Rc::new(CallLog::new(injection)));
+        let disk = &disk_of(self.test, &root, fault)?;
+        let log = Rc::new(CallLog::new(injection));
         let outside = OutsideFiles::new(&root);
         let mut devices = Devices { disk: Some(disk.clone()), ..Devices::default() };
         devices.observer = Some(log.clone());
@@ -179,8 +180,11 @@ impl Workload<'_> {
             machine.namespace = machine.namespace.with_line_buffering();
         }
         let namespace = &machine.namespace;
-        let (mut printed, mut excess, mut waits) = (Promises::default(), None, 0);
-        let (mut is_stopped, mut leaves_process) = (false, false);
+        let mut printed = Promises::default();
+        let mut excess = None;
+        let mut waits = 0;
+        let mut is_stopped = false;
+        let mut leaves_process = false;
         let ending = machine.run((role, given.unwrap_or_default()), devices, &mut |output| {
             let all = log.calls();
             let (calls, next) = all.split_at(all.len() - usize::from(output.point.is_some()));
@@ -199,9 +203,11 @@ impl Workload<'_> {
             let ends = is_stopped || excess.is_some() || waits == WAITS_AFTER_ERROR;
             Ok(if ends { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
-        let (calls, mut excess) = (log.calls().clone(), excess.or_else(|| excess_of_size(&root)));
+        let calls = log.calls().clone();
+        let mut excess = excess.or_else(|| excess_of_size(&root));
         if !is_stopped && excess.is_none() {
-            let (promises, ending) = (given.unwrap_or(&printed.lines), Some(&ending));
+            let promises = given.unwrap_or(&printed.lines);
+            let ending = Some(&ending);
             let _ = visit(Moment { calls: &calls, call: None, ending, promises, disk, namespace })?;
         }
         if waits == WAITS_AFTER_ERROR {
@@ -244,14 +250,16 @@ impl Recording {
                 Some(self.ending.clause())
             }
             _ if self.has_overflowed => Some(overflow.to_owned()),
-            _ => self.leaves_process.then(|| "leaves a process behind".to_owned()),
+            _ if self.leaves_process => Some("leaves a process behind".to_owned()),
+            _ => None,
         })
     }
 
     /// The indices of all moments, or of a sample if there are more than `most` points. A sample
     /// has the end and the first visits to each distinct point, and fills up at random.
     pub fn moments(&self, most: usize, seed: u64) -> BTreeSet<usize> {
-        let (mut visits, mut random) = (BTreeMap::<_, u64>::new(), Random::new(seed, "sample"));
+        let mut visits = BTreeMap::<_, u64>::new();
+        let mut random = Random::new(seed, "sample");
         let mut ranked = Vec::new();
         for (index, key) in calls::keys(&self.calls).into_iter().enumerate() {
             let earlier = visits.entry(key).or_default();

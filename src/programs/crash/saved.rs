@@ -72,11 +72,13 @@ impl Test {
         }
         let scratch = scratch::folder().map_err(uncopied)?;
         scratch::set_mode(scratch.path(), 0o711).map_err(uncopied)?;
-        let (root, name) = (scratch.path().join("saved"), path.display());
+        let root = scratch.path().join("saved");
+        let name = path.display();
         let promises = load(&self, path, &root).map_err(|error| {
             format!("{name} is no saved state, with a file `.{PROMISES}` beside it: {error}")
         })?;
-        let (supervisor_failure, uncovered) = (&SupervisorFailure::new(), &BTreeSet::new());
+        let supervisor_failure = &SupervisorFailure::new();
+        let uncovered = &BTreeSet::new();
         let checks = Checks { test: &self, supervisor_failure, uncovered };
         let ending =
             supervised(|tracer| Checker::new(&checks, tracer).check(&root, &promises))?.ending;

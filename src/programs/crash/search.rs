@@ -46,7 +46,8 @@ pub struct Search {
 impl Search {
     /// Orders the checks of all series, until `collector` ends the search.
     pub fn run(&mut self, collector: &mut Collector<'_>) -> Result<(), String> {
-        let (states, shows_progress) = (collector.states, collector.options.shows_progress);
+        let states = collector.states;
+        let shows_progress = collector.options.shows_progress;
         let test = states.workload.test;
         self.uncovered.extend(states.recording.uncovered.iter().cloned());
         let count = |what, total: usize| Progress::start(what, Some(total as u64), shows_progress);
@@ -59,9 +60,11 @@ impl Search {
             let Some(run) = self.run_series(collector, series, None)? else { return Ok(()) };
             let has_struck = run.calls.iter().any(|call| call.disk_error.is_some());
             self.coverage.disk_errors += usize::from(has_struck);
-            let missed =
-                (!has_struck).then(|| "does not repeat the call that is to fail".to_owned());
-            self.coverage.add_limit("with a disk error the command", run.limit().or(missed));
+            let mut limit = run.limit();
+            if limit.is_none() && !has_struck {
+                limit = Some("does not repeat the call that is to fail".to_owned());
+            }
+            self.coverage.add_limit("with a disk error the command", limit);
             self.leaves_process |= run.leaves_process && run.ending.is_success();
             self.changed_on_host.extend(run.changed_on_host);
             run.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
@@ -115,20 +118,22 @@ impl Search {
         if collector.has_ended() {
             return Ok(None);
         }
-        let (states, mut moments) = (collector.states, BTreeSet::new());
+        let states = collector.states;
+        let mut moments = BTreeSet::new();
         let run = states.visit(collector.tracer, series, &mut |candidate| {
             moments.insert(candidate.id.position.moment);
             progress.inspect(|progress| progress.at(moments.len() as u64));
             self.offer(collector, candidate)
         })?;
-        Ok(Some(run).filter(|_| !collector.has_ended()))
+        Ok(if collector.has_ended() { None } else { Some(run) })
     }
 
     /// Orders the check of a state, unless an equal one with no harsher fault is known.
     fn offer(&mut self, collector: &mut Collector<'_>, candidate: &Candidate<'_>) -> Flow {
         let Candidate { id, moment, image, .. } = candidate;
         let attributes = moment.calls.iter().filter(|it| it.point.kind.changes_attribute()).count();
-        let (promises, harshness) = (digest_of(&moment.promises), id.harshness());
+        let promises = digest_of(&moment.promises);
+        let harshness = id.harshness();
         let calls = if id.series == Series::Posix { Series::Plain } else { id.series };
         // A write that changes no byte still changes a time, so each crash is written once.
         let is_crash = harshness.0 == Cause::Crash;
@@ -144,7 +149,9 @@ impl Search {
             return GO_ON;
         }
         self.mildest.insert(key, harshness);
-        self.plain.extend((id.series == Series::Plain).then_some(id.position));
+        if id.series == Series::Plain {
+            self.plain.push(id.position);
+        }
         collector.order(state)
     }
 }

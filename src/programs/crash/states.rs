@@ -125,7 +125,9 @@ impl States<'_> {
     /// The disk errors of the test. Each write and sync gets `EIO`. A write also gets `ENOSPC` if
     /// it can be cut short, or is the first at its distinct point.
     pub fn injections(&self) -> Vec<Injection> {
-        let (calls, mut seen, mut all) = (&self.recording.calls, BTreeSet::new(), Vec::new());
+        let calls = &self.recording.calls;
+        let mut seen = BTreeSet::new();
+        let mut all = Vec::new();
         for (index, (call, key)) in calls.iter().zip(calls::keys(calls)).enumerate() {
             let is_tried = self.workload.test.has_disk_errors && self.moments.contains(&index);
             if is_tried && call.point.can_fail() {
@@ -156,8 +158,8 @@ impl States<'_> {
         let offer: Offer<'_> = &mut |moment, fault, first_number, images| {
             for (number, image) in (first_number..).zip(images) {
                 let position = Position { fault, moment: moment.calls.len(), image: number };
-                let (id, first) =
-                    (StateId { series, position }, first.as_ref().map(|it| &it.outage));
+                let id = StateId { series, position };
+                let first = first.as_ref().map(|it| &it.outage);
                 if visit(&Candidate { id, moment, image, first })?.is_break() {
                     return Ok(ControlFlow::Break(()));
                 }
@@ -192,7 +194,8 @@ impl States<'_> {
     ) -> Result<Recording, String> {
         let mut latest = (0, 0);
         self.workload.run(tracer, (program, fault), &mut |moment| {
-            let (index, disk) = (moment.calls.len(), moment.disk);
+            let index = moment.calls.len();
+            let disk = moment.disk;
             let now = (disk.operations(), moment.promises.len());
             let (earlier_operations, earlier_promises) = std::mem::replace(&mut latest, now);
             let expected = expected.map(|it| it.calls.get(index).map(|call| &call.point));
@@ -227,8 +230,10 @@ impl States<'_> {
         injection: Injection,
         offer: Offer<'_>,
     ) -> Result<Recording, String> {
-        let (fault, mut promises) = (self.usual_fault(), 0);
-        let (mut points_after, mut promises_after) = (0, 0);
+        let fault = self.usual_fault();
+        let mut promises = 0;
+        let mut points_after = 0;
+        let mut promises_after = 0;
         self.workload.run(tracer, (Program::Command(Some(injection)), fault), &mut |moment| {
             let earlier_promises = std::mem::replace(&mut promises, moment.promises.len());
             if moment.calls.len() <= injection.index {
@@ -253,7 +258,8 @@ impl States<'_> {
 
     /// Writes the files of a state to a new folder.
     pub fn write(&self, candidate: &Candidate<'_>) -> Result<State, String> {
-        let (Candidate { id, moment, image, first }, root) = (candidate, self.workload.new_root());
+        let Candidate { id, moment, image, first } = candidate;
+        let root = self.workload.new_root();
         moment.write(image, &root)?;
         let last = Outage::new(id.position.fault, moment, image);
         let (outage, recovery) = match first {

@@ -61,7 +61,8 @@ mod tests {
             ("a\x1b[3\nb\x1b]0;title\nc\x1bé\t", "a\nb\ncé\t"),
         ] {
             for (cut, _) in text.char_indices() {
-                let (mut filter, mut log) = (ColourFilter::default(), String::new());
+                let mut filter = ColourFilter::default();
+                let mut log = String::new();
                 filter.append(&text[..cut], &mut log);
                 filter.append(&text[cut..], &mut log);
                 assert_eq!(log, expected);

@@ -48,11 +48,13 @@ fn execute(header: &Header) -> io::Result<()> {
 
 /// Refuses the program `name`, which is at `path`, if this Linux can't execute it.
 pub fn refuse_foreign(name: &str, path: &Path) -> Result<(), String> {
-    match cfg!(target_os = "linux").then(|| foreign_target(path)).flatten() {
-        Some(target) => Err(format!(
+    if cfg!(target_os = "linux")
+        && let Some(target) = foreign_target(path)
+    {
+        return Err(format!(
             "the program {name} is built for {target}, but this is Linux on {}: build it here",
             Processor::HOST
-        )),
-        None => Ok(()),
+        ));
     }
+    Ok(())
 }

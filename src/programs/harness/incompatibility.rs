@@ -33,8 +33,8 @@ pub enum Incompatibility {
 }
 
 impl Incompatibility {
-    /// The kind or the length of fault that the `new` settings lack for a plan with these `kinds` of
-    /// fault and these random `faults`.
+    /// The kind or the length of fault that the `new` settings lack for a plan with these `kinds`
+    /// of fault and these random `faults`.
     pub fn of_faults<F>(
         [old, new]: [&Settings; 2],
         mut kinds: impl Iterator<Item = Nemesis>,

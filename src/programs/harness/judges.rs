@@ -47,7 +47,7 @@ impl Judges<'_> {
         let mut request = Request::new([file], &self.models);
         request.options.reading.nil_reads = self.nil_reads;
         // An id may be a pair, which the judge would take for a key and a value.
-        request.options.reading.keys = (self.object == "unique-ids").then_some(false);
+        request.options.reading.keys = if self.object == "unique-ids" { Some(false) } else { None };
         Ok(request.judge(self.object))
     }
 

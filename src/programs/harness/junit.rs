@@ -74,8 +74,8 @@ pub fn clear(path: &Path) {
     }
 }
 
-/// Fails, before any work, if the file at `path` can't be written. Its folder may be yet to be made,
-/// as `target/seedbed` is in a new checkout.
+/// Fails, before any work, if the file at `path` can't be written. Its folder may be yet to be
+/// made, as `target/seedbed` is in a new checkout.
 pub fn check(path: &Path) -> Result<(), String> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     if folder.is_some_and(|folder| folder.try_exists().is_ok_and(|exists| !exists)) {

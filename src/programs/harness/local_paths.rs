@@ -24,7 +24,10 @@ fn is_in_name(letter: char) -> bool {
 /// The text of `folder` with slashes, but without a last one; `None` if it is not absolute, or if
 /// JSON or TOML would have to escape it.
 fn text_of(folder: &Path) -> Option<String> {
-    let text = folder.to_str().filter(|_| folder.is_absolute())?.replace(MAIN_SEPARATOR, "/");
+    if !folder.is_absolute() {
+        return None;
+    }
+    let text = folder.to_str()?.replace(MAIN_SEPARATOR, "/");
     let is_plain = !text.contains(|letter: char| letter.is_control() || "\"\\".contains(letter));
     is_plain.then(|| text.trim_end_matches('/').to_owned())
 }
@@ -66,7 +69,8 @@ fn is_path_in(folder: &str, after: &str) -> bool {
 
 /// Replaces `folder` by `placeholder` in the text `json`, wherever a path begins with that folder.
 fn replace_folder(json: &str, folder: &str, placeholder: &str) -> String {
-    let (mut replaced, mut copied) = (String::new(), 0);
+    let mut replaced = String::new();
+    let mut copied = 0;
     for (start, _) in json.match_indices(folder) {
         if begins_path(&json[..start]) && is_path_in(folder, &json[start + folder.len()..]) {
             replaced.extend([&json[copied..start], placeholder]);
@@ -135,7 +139,8 @@ mod tests {
 
     #[test]
     fn only_whole_paths_move_to_the_readers_folders() {
-        let [checkout, home] = ["/users/a/bank", "/users/a/"].map(Path::new);
+        let checkout = Path::new("/users/a/bank");
+        let home = Path::new("/users/a/");
         for (text, elsewhere) in [
             ("/users/a/bank/x:/users/a/lib", "/ci/x:/runner/lib"),
             (

@@ -21,7 +21,7 @@
 //! | `queue`, `latency`, `period` | the parts of an event loop |
 //! | `nemesis`, `long_faults`, `aim` | the faults that a seed draws |
 //! | `transactions`, `strategies`, `preemptions`, `stages`, `plan` | its calls and preemptions |
-//! | `verdict`, `outside`, `judges`, `stacks`, `totals`, `size`, `test` | runs, and what they show |
+//! | `verdict`, `outside`, `judges`, `stacks`, `totals`, `size`, `test` | runs and what they show |
 //! | `observer`, `campaign` | a range of seeds |
 //! | `shrink`, `failure_rate`, `schedules` | smaller plans, and other schedules of a plan |
 //! | `local_paths`, `incompatibility`, `store`, `regressions`, `replays`, `shard` | files |

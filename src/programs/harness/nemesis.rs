@@ -213,7 +213,7 @@ fn geometry(shape: PartitionShape, nodes: usize) -> (PartitionKind, Option<usize
 fn shaped(shape: PartitionShape, nodes: usize, random: &mut Random) -> Option<Partition> {
     let (kind, size) = geometry(shape, nodes);
     if let Some(size) = size {
-        return (size > 0).then(|| Partition::Split(subset(size, nodes, random)));
+        return if size > 0 { Some(Partition::Split(subset(size, nodes, random))) } else { None };
     }
     let all = Partition::all(kind, nodes as u8);
     all.get(random.index(all.len())).copied()

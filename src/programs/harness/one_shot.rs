@@ -112,7 +112,9 @@ pub fn run_with_coverage(
     mut coverage: Option<&mut Coverage>,
     observe: &mut dyn FnMut(&mut Output) -> Flow,
 ) -> Result<Ending, String> {
-    let (mut now, mut steps, mut log) = (0, 0, String::new());
+    let mut now = 0;
+    let mut steps = 0;
+    let mut log = String::new();
     let mut colours = ColourFilter::default();
     while !interrupted() {
         interface.advance_to(now);
@@ -154,9 +156,10 @@ pub fn denials<'a>(denied: impl Iterator<Item = &'a Denied>) -> String {
         Denied::Call(name) => format!("refused a call of `{name}`"),
         Denied::File(path) => format!("hidden {}", path.display()),
     }));
-    match clauses.is_empty() {
-        true => String::new(),
-        false => format!("Just before, the supervisor has {}. ", clauses.join(", and ")),
+    if clauses.is_empty() {
+        String::new()
+    } else {
+        format!("Just before, the supervisor has {}. ", clauses.join(", and "))
     }
 }
 

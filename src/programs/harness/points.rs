@@ -90,7 +90,8 @@ pub fn without_numbers(text: &str) -> String {
 }
 
 fn general(call: &Point) -> Point {
-    let [path, to] = [&call.path, &call.to].map(|path| path.as_deref().map(without_numbers));
+    let path = call.path.as_deref().map(without_numbers);
+    let to = call.to.as_deref().map(without_numbers);
     Point { kind: call.kind, path, to }
 }
 
@@ -98,7 +99,8 @@ impl CrashPoint {
     /// The point without the numbers and the random parts of its paths. Two points are distinct if
     /// their keys are.
     pub fn key(&self) -> CrashPoint {
-        let (call, after) = (general(&self.call), self.after.as_ref().map(general));
+        let call = general(&self.call);
+        let after = self.after.as_ref().map(general);
         CrashPoint { stage: self.stage, call, after }
     }
 }
@@ -271,8 +273,9 @@ impl Pattern {
         };
         let call =
             Some(call.trim_end_matches([' ', ','])).filter(|it| !it.is_empty() || after.is_none());
-        let [call, after] = [call, after].map(|part| part.map(CallPattern::parse).transpose());
-        Ok(Pattern { stage, call: call?, after: after?, ..any })
+        let call = call.map(CallPattern::parse).transpose()?;
+        let after = after.map(CallPattern::parse).transpose()?;
+        Ok(Pattern { stage, call, after, ..any })
     }
 
     /// Parses all items of `spared-points`.
@@ -327,7 +330,8 @@ mod tests {
     fn a_point_follows_the_last_call_that_is_unlike_it() {
         let mut context = Context::default();
         let send = Point { kind: CallKind::Send, path: None, to: None };
-        let (write, remove) = (call(CallKind::Write, "log.4"), call(CallKind::Remove, "log.2"));
+        let write = call(CallKind::Write, "log.4");
+        let remove = call(CallKind::Remove, "log.2");
         let calls = [&remove, &write, &send, &call(CallKind::Write, "log.5")];
         assert_eq!(
             calls.map(|call| context.point_of(Stage::Running, call).to_string()),
@@ -342,8 +346,8 @@ mod tests {
 
     #[test]
     fn a_pattern_is_a_point_as_it_is_listed_or_a_part_of_one() {
-        let (call, after) =
-            (call(CallKind::Write, "d/log.4"), Some(call(CallKind::Remove, "log.2")));
+        let after = Some(call(CallKind::Remove, "log.2"));
+        let call = call(CallKind::Write, "d/log.4");
         let point = CrashPoint { stage: Stage::Recovery, call, after };
         let matches = |text: &str| Pattern::parse(text).unwrap().matches(&point.key());
         assert!(matches(&format!("before {point}")));

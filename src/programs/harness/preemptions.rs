@@ -98,7 +98,8 @@ fn common_callers(one: &Site, other: &Site) -> usize {
 
 /// The functions on the stack of `site` that are outside a language's runtime, the innermost first.
 fn own_functions(site: &Site) -> impl Iterator<Item = &String> {
-    site.function.iter().filter(|_| !site.is_in_runtime()).chain(&site.callers)
+    let innermost = if site.is_in_runtime() { None } else { site.function.as_ref() };
+    innermost.into_iter().chain(&site.callers)
 }
 
 fn draw_spurious_wake_up(random: &mut Random) -> Preemption {
@@ -194,7 +195,9 @@ impl PreemptionPoints {
             further.iter_mut().for_each(|it| it.delay = SHORT_DELAY as u32);
             all.extend(further);
         }
-        all.extend(random.one_in(8).then(|| draw_spurious_wake_up(random)));
+        if random.one_in(8) {
+            all.push(draw_spurious_wake_up(random));
+        }
         all
     }
 
@@ -239,9 +242,10 @@ impl PreemptionPoints {
     /// The points of the kind of `site`, which have callers if `site` has.
     fn of_same_kind(&self, site: &Site) -> Vec<&Site> {
         let is_of_kind = |own: &&Site| own.kind == site.kind;
-        match site.callers.is_empty() {
-            true => self.instructions.iter().filter(is_of_kind).collect(),
-            false => self.sync.sites().filter(is_of_kind).collect(),
+        if site.callers.is_empty() {
+            self.instructions.iter().filter(is_of_kind).collect()
+        } else {
+            self.sync.sites().filter(is_of_kind).collect()
         }
     }
 

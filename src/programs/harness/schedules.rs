@@ -41,8 +41,8 @@ pub struct Search<T: Test> {
     pub has_lost_preemption: bool,
 }
 
-/// A copy of `plan` with this `seed`. A cut run goes on to its end, since its violation may now come
-/// later.
+/// A copy of `plan` with this `seed`. A cut run goes on to its end, since its violation may now
+/// come later.
 fn with_seed<T: Test>(plan: &PlanOf<T>, seed: u64) -> PlanOf<T> {
     plan.with(|plan| {
         plan.seed = seed;
@@ -155,8 +155,8 @@ impl<T: Test> Replayer<'_, T> {
         if interrupted() { Err("the test is interrupted".to_owned()) } else { Ok(failure_rate) }
     }
 
-    /// Runs the plan of `saved` under its own schedule and at least `needed` others, up to the first
-    /// that fails. The plan must fit the test.
+    /// Runs the plan of `saved` under its own schedule and at least `needed` others, up to the
+    /// first that fails. The plan must fit the test.
     pub fn search(&self, saved: &Trace<T>, needed: u32) -> Result<Search<T>, String> {
         let found = self.search_once(saved, needed)?;
         // A saved failure has been confirmed already.

@@ -71,7 +71,8 @@ pub struct Merged<T: Test> {
 
 impl<T: Test> Shard<T> {
     /// A shard with the `summary` of one `part` of a test. It has no trace and no digests yet.
-    /// `definition` has what defines the test, besides its settings and the contents of its programs.
+    /// `definition` has what defines the test, besides its settings and the contents of its
+    /// programs.
     pub fn new(definition: Vec<Value>, part: Part, summary: Summary<T>) -> Shard<T> {
         let mut job = definition;
         job.extend([json!(summary.settings), json!(part.seeds)]);
@@ -121,7 +122,8 @@ fn read_all<T: Test>(
     format: &Format,
     paths: &[PathBuf],
 ) -> Result<(Vec<Shard<T>>, Digests), String> {
-    let (mut shards, mut digests) = (Vec::<Shard<T>>::new(), Digests::new());
+    let mut shards = Vec::<Shard<T>>::new();
+    let mut digests = Digests::new();
     for path in paths {
         let shard = Shard::<T>::read(format, path)?;
         let name = path.display();
@@ -146,7 +148,8 @@ fn read_all<T: Test>(
 /// Adds up the shards, up to the first whose last seed has ended the test.
 fn merge<T: Test>(shards: Vec<Shard<T>>, digests: Digests) -> Result<Merged<T>, String> {
     let regressions = shards[0].regressions.clone();
-    let (mut merged, mut saved) = (None::<Summary<T>>, None);
+    let mut merged = None::<Summary<T>>;
+    let mut saved = None;
     for Shard { part, summary, trace, .. } in shards {
         let has_ended = summary.totals.ending.is_some();
         if !has_ended && part.own_seeds() != Some(summary.totals.seeds.clone()) {

@@ -173,8 +173,8 @@ pub struct Files {
 impl Files {
     /// The paths as a JSON object. A path need not be Unicode, but a string of JSON must be.
     pub fn json(&self) -> Value {
-        let [page, history] =
-            [&self.page, &self.history].map(|it| Some(it.as_ref()?.to_string_lossy()));
+        let page = self.page.as_ref().map(|path| path.to_string_lossy());
+        let history = self.history.as_ref().map(|path| path.to_string_lossy());
         json!({ "trace": self.trace.to_string_lossy(), "page": page, "history": history })
     }
 

@@ -83,7 +83,8 @@ impl Measure {
             Measure::Clients => "client",
             Measure::Preemptions => "preemption",
             Measure::Microseconds => {
-                let [before, after] = [before, after].map(|it| time::in_seconds(it as Time));
+                let before = time::in_seconds(before as Time);
+                let after = time::in_seconds(after as Time);
                 return format!("{before:.1} s to {after:.1}");
             }
         };

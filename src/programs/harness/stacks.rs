@@ -42,7 +42,8 @@ impl Stack {
 
     /// The indented lines of a preempted thread's frames.
     pub fn lines(&self, is_full: bool) -> Vec<String> {
-        folding::lines(&self.frames, (!is_full).then_some(DEPTH_OF_PREEMPTION))
+        let depth = if is_full { None } else { Some(DEPTH_OF_PREEMPTION) };
+        folding::lines(&self.frames, depth)
     }
 }
 
@@ -136,7 +137,10 @@ impl Stacks {
                 Some(same) => {
                     lines.push(format!("  with the stack of thread {}", same.stack.thread))
                 }
-                None => lines.extend(folding::lines(frames, (!is_full).then_some(DEPTH_OF_WAIT))),
+                None => {
+                    let depth = if is_full { None } else { Some(DEPTH_OF_WAIT) };
+                    lines.extend(folding::lines(frames, depth));
+                }
             }
         }
         lines
@@ -146,12 +150,12 @@ impl Stacks {
     pub fn advice(&self) -> Option<&'static str> {
         let stacks = self.preemptions.iter().chain(self.threads.iter().map(|it| &it.stack));
         let frames = stacks.flat_map(|stack| folding::above_executor(&stack.frames));
-        Some(match frames.filter(|frame| frame.lacks_line()).map(Frame::is_rust).max()? {
-            true => {
-                "some frames have no line: set `debug = \"line-tables-only\"` in Cargo's profile, \
-                 also for the packages \"*\""
-            }
-            false => "some frames have no line: build with debug information, and don't strip it",
+        let has_rust = frames.filter(|frame| frame.lacks_line()).map(Frame::is_rust).max()?;
+        Some(if has_rust {
+            "some frames have no line: set `debug = \"line-tables-only\"` in Cargo's profile, \
+             also for the packages \"*\""
+        } else {
+            "some frames have no line: build with debug information, and don't strip it"
         })
     }
 }

@@ -44,7 +44,10 @@ pub fn of_seed(seed: u64) -> usize {
 
 /// The only preemption of the coverage run of `seed`, if that run is to have just one.
 pub fn only_preemption(points: &PreemptionPoints, seed: u64) -> Option<Preemption> {
-    let turn = seed.is_multiple_of(WAKE_UP_PERIOD).then_some(seed / WAKE_UP_PERIOD)?;
+    if !seed.is_multiple_of(WAKE_UP_PERIOD) {
+        return None;
+    }
+    let turn = seed / WAKE_UP_PERIOD;
     points.after_wake_up(turn as usize)
 }
 

@@ -118,7 +118,8 @@ pub trait Store: Test {
         None
     }
 
-    /// Whether an edit has caused this incompatibility of a saved trace, so that no option mends it.
+    /// Whether an edit has caused this incompatibility of a saved trace, so that no option mends
+    /// it.
     fn is_outdated(&self, _: &Saved<Self>, _: &Incompatibility) -> bool {
         false
     }

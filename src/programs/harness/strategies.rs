@@ -40,10 +40,12 @@ pub struct SyncPoints {
 fn owner(site: &Site) -> Option<&str> {
     /// The function of the standard library into which rustc inlines the closure of a thread.
     const THREAD_BODY: &str = "::__rust_begin_short_backtrace";
-    let function = match site.is_in_runtime() {
-        _ if site.function.as_ref().is_some_and(|it| it.contains(THREAD_BODY)) => &site.file,
-        true => site.callers.first()?,
-        false => site.function.as_ref().unwrap_or(&site.file),
+    let function = if site.function.as_ref().is_some_and(|it| it.contains(THREAD_BODY)) {
+        &site.file
+    } else if site.is_in_runtime() {
+        site.callers.first()?
+    } else {
+        site.function.as_ref().unwrap_or(&site.file)
     };
     crate_of(function).or(Some(function.split_once('.').map_or(&site.file, |(package, _)| package)))
 }
@@ -64,14 +66,20 @@ fn weight(point: &SyncPoint, all: &[SyncPoint]) -> u64 {
         other.is_synchronising || other.site.kind == SiteKind::Load && point.is_synchronising
     };
     let is_unlock = point.site.callers.iter().take(2).any(|name| name.contains("MutexGuard<"));
-    let of_kind = match point.conflicts.iter().any(|index| is_telling(&all[*index])) {
-        _ if point.site.kind == SiteKind::AfterSystemCall => 12,
-        _ if BOOKKEEPING.iter().any(|prefix| function.starts_with(prefix)) => 1,
+    let has_conflict = point.conflicts.iter().any(|index| is_telling(&all[*index]));
+    let of_kind = if point.site.kind == SiteKind::AfterSystemCall {
+        12
+    } else if BOOKKEEPING.iter().any(|prefix| function.starts_with(prefix)) {
+        1
+    } else if has_conflict && (function.contains("Guard<") || is_unlock) {
         // A thread that is preempted with a lock mostly just blocks the others.
-        true if function.contains("Guard<") || is_unlock => 4,
-        true if point.is_synchronising || point.site.kind == SiteKind::Load => 16,
-        _ if point.conflicts.is_empty() => 2,
-        _ => 4,
+        4
+    } else if has_conflict && (point.is_synchronising || point.site.kind == SiteKind::Load) {
+        16
+    } else if point.conflicts.is_empty() {
+        2
+    } else {
+        4
     };
     of_kind * u64::from(point.passes.min(9) * 4).isqrt()
 }
@@ -126,7 +134,11 @@ impl SyncPoints {
             let point = &self.all[members[random.index(members.len())]];
             let related = if random.one_in(2) { &point.conflicts } else { &point.neighbours };
             let others = Vec::from_iter(related.iter().copied().filter(|it| !members.contains(it)));
-            members.extend(self.draw_point(&others, random).filter(|_| members.len() < size));
+            if let Some(other) = self.draw_point(&others, random)
+                && members.len() < size
+            {
+                members.push(other);
+            }
         }
         members
     }
@@ -183,8 +195,11 @@ impl SyncPoints {
     pub fn draw_after_wake_ups(&self, odds: u64, random: &mut Random) -> Vec<Preemption> {
         let mut all = Vec::new();
         for point in self.all.iter().filter(|point| point.follows_wake_up) {
-            let passes = (0..point.passes.min(8)).filter(|_| random.one_in(odds));
-            all.extend(passes.map(|skips| Preemption::new(Some(point.site.clone()), skips, 0)));
+            for skips in 0..point.passes.min(8) {
+                if random.one_in(odds) {
+                    all.push(Preemption::new(Some(point.site.clone()), skips, 0));
+                }
+            }
         }
         all
     }

@@ -26,10 +26,14 @@ pub fn quoted(words: &[String]) -> String {
 pub fn shell_line(words: &[String]) -> String {
     // A command substitution drops the newlines at its end, but not those before a closing quote.
     let needs_eval = words.iter().any(|word| word.ends_with('\n'));
-    let words = words.iter().map(|word| match word.contains(char::is_control) {
-        true if needs_eval => format!("'{}'", word.replace('\'', r"'\''")),
-        true => substitution(word),
-        false => quoted(std::slice::from_ref(word)),
+    let words = words.iter().map(|word| {
+        if !word.contains(char::is_control) {
+            quoted(std::slice::from_ref(word))
+        } else if needs_eval {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        } else {
+            substitution(word)
+        }
     });
     let line = Vec::from_iter(words).join(" ");
     if needs_eval { format!("eval {}", substitution(&line)) } else { line }

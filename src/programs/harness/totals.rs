@@ -89,7 +89,10 @@ impl<S: Default + AddAssign> Totals<S> {
             Totals { seeds: seed..seed + 1, runs_with_writeback: 1, ..Totals::default() };
         match verdict {
             Verdict::Holds => totals.evaluated = 1,
-            Verdict::Violated(_) => (totals.evaluated, totals.ending) = (1, Some(verdict.clone())),
+            Verdict::Violated(_) => {
+                totals.evaluated = 1;
+                totals.ending = Some(verdict.clone());
+            }
             Verdict::Vacuous { kind, reason } => {
                 totals.skips.insert(*kind, Skipped { runs: 1, seed, reason: reason.clone() });
             }
@@ -166,8 +169,11 @@ impl<S: Default + AddAssign> Totals<S> {
     /// The note that names what nodes have written outside their folders, if they have.
     pub fn note_on_outside_writes(&self) -> Option<String> {
         let paths = self.outside_writes.iter().take(OUTSIDE_WRITES_MAX).map(String::as_str);
-        let more = (self.outside_writes.len() > OUTSIDE_WRITES_MAX).then_some("and more");
-        let paths = Vec::from_iter(paths.chain(more)).join(", ");
+        let mut paths = Vec::from_iter(paths);
+        if self.outside_writes.len() > OUTSIDE_WRITES_MAX {
+            paths.push("and more");
+        }
+        let paths = paths.join(", ");
         (!paths.is_empty()).then(|| {
             format!("all nodes and runs share what is written outside the nodes' folders: {paths}")
         })
@@ -201,9 +207,13 @@ impl<S: Default + AddAssign> Totals<S> {
 
     /// The notes on what a pass does not show about files. `is_all_synced` says that there were
     /// power losses, and that none has found anything to undo.
-    pub fn notes_on_disks(&self, is_all_synced: bool) -> impl Iterator<Item = String> {
+    pub fn notes_on_disks(&self, is_all_synced: bool) -> Vec<String> {
         let only_crashes = "no power loss has found anything unsynced, so each was only a crash";
         let ways = self.uncovered.iter().map(|way| format!("no power loss undoes {way}"));
-        ways.chain(is_all_synced.then(|| only_crashes.to_owned()))
+        let mut notes = Vec::from_iter(ways);
+        if is_all_synced {
+            notes.push(only_crashes.to_owned());
+        }
+        notes
     }
 }

@@ -50,7 +50,8 @@ pub struct Violation {
 impl Violation {
     /// A violation that a longer run might undo. It cites the call with the index `call`, if any.
     pub fn new(property: &str, reason: String, call: Option<usize>) -> Violation {
-        let (property, calls) = (property.to_owned(), Vec::from_iter(call));
+        let property = property.to_owned();
+        let calls = Vec::from_iter(call);
         Violation { property, reasons: vec![reason], calls, is_irrevocable: false, anomaly: None }
     }
 

@@ -32,7 +32,8 @@ pub fn of(workload: Workload, run: &Run, cited: &[usize]) -> Vec<Finding> {
 fn duplicate_id(calls: &Calls<'_>) -> Option<Finding> {
     let [first, second] = calls.cited[..] else { return None };
     let id = value(calls.run.response(first)?.fields().text("id"));
-    let (first, second) = (calls.place(first), calls.place(second));
+    let first = calls.place(first);
+    let second = calls.place(second);
     let sentence = format!("The id {id} is returned twice: by {first}, and by {second}.");
     Some(Finding::new("Two calls got the same id", sentence))
 }

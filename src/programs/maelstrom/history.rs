@@ -44,8 +44,11 @@ pub fn of(workload: Workload, run: &Run) -> History {
             }
         };
         // The final reads are made at one instant, so none precedes another.
-        let latest = final_phase.filter(|_| kind(&call.request) == "read").unwrap_or(usize::MAX);
-        add(call.invoked.min(latest), "invoke", None);
+        let invoked = match final_phase {
+            Some(begin) if kind(&call.request) == "read" => call.invoked.min(begin),
+            _ => call.invoked,
+        };
+        add(invoked, "invoke", None);
         let Some(end) = call.end else { continue };
         match end.outcome {
             Outcome::Ok => add(end.step, "ok", run.response(call).map(|message| message.fields())),

@@ -149,8 +149,8 @@ impl<'a> Host<'a> {
         let seed = digest_of(&(plan.seed, node as u64, incarnation));
         let mut launch = self.program.launch(folder, seed);
         launch.rules = behaviours.supervisor;
-        (launch.memory_max, launch.cpu_max) =
-            (self.test.limits.memory_max, self.test.limits.of_step(true));
+        launch.memory_max = self.test.limits.memory_max;
+        launch.cpu_max = self.test.limits.of_step(true);
         if let Some(interleaving) = &plan.extra.interleaving
             && self.is_supervised()
         {
@@ -223,9 +223,12 @@ impl<'a> Host<'a> {
         let Some(Running::Supervised(process)) = &mut self.slots[node].running else {
             return Output::default();
         };
-        match self.coverage.as_mut().filter(|_| node < COVERED_NODES) {
-            Some(coverage) => process.step_with_coverage(nanoseconds, coverage),
-            None => process.step(nanoseconds),
+        if let Some(coverage) = &mut self.coverage
+            && node < COVERED_NODES
+        {
+            process.step_with_coverage(nanoseconds, coverage)
+        } else {
+            process.step(nanoseconds)
         }
     }
 

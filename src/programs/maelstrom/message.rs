@@ -150,7 +150,9 @@ impl Message {
 
     /// The line of JSON that the receiver of the message reads, with `id` in its envelope.
     pub fn line(&self, id: usize, names: &Names) -> String {
-        let (src, dest, body) = (names.of(self.src), names.of(self.dest), &self.body);
+        let src = names.of(self.src);
+        let dest = names.of(self.dest);
+        let body = &self.body;
         format!(r#"{{"id":{id},"src":"{src}","dest":"{dest}","body":{body}}}"#)
     }
 

@@ -64,9 +64,8 @@ impl<'a> Network<'a> {
 
     /// Whether a partition drops a message that arrives now.
     pub fn is_blocked(&self, message: &Message, faults: &[Fault]) -> bool {
-        let (Address::Node(from), Address::Node(to)) = (message.src, message.dest) else {
-            return false;
-        };
+        let Address::Node(from) = message.src else { return false };
+        let Address::Node(to) = message.dest else { return false };
         faults.iter().any(|fault| fault.blocks(self.plan.extra.nodes, from, to))
     }
 }

@@ -112,7 +112,8 @@ impl Plan {
             }
             clients.truncate(2 + random.index(BURST_MAX - 1));
             for (call, client) in self.calls[first..].iter_mut().zip(&clients) {
-                (call.time, call.client) = (time, *client);
+                call.time = time;
+                call.client = *client;
                 // Another node may get the messages of these calls, or do their work.
                 let is_elsewhere = random.one_in(4);
                 let node = if is_elsewhere {
@@ -126,8 +127,8 @@ impl Plan {
                 }
                 self.preemptions.push(PlannedPreemption { time, node, preemption });
             }
-            let (node, aimed) =
-                (self.extra.client_nodes[client], points.draw_for_call(of_strategies));
+            let node = self.extra.client_nodes[client];
+            let aimed = points.draw_for_call(of_strategies);
             self.preemptions.extend(aimed.into_iter().map(|preemption| PlannedPreemption {
                 time,
                 node,
@@ -140,7 +141,8 @@ impl Plan {
     /// Lets the run draw faults that are aimed at points.
     pub fn add_aims(&mut self, settings: &Settings) {
         let kind = |fault: &Fault| fault.kind(false);
-        let (spared, faults) = (self.scope(settings).spared, &mut self.faults);
+        let spared = self.scope(settings).spared;
+        let faults = &mut self.faults;
         self.aims.source =
             Aims::of_seed(settings, (self.seed, self.extra.nodes, &spared), faults, kind).source;
     }

@@ -52,10 +52,14 @@ impl Program {
     /// absolute.
     pub fn find(command: &[String]) -> Result<Program, String> {
         let (name, words) = command.split_first().ok_or("the command is empty")?;
-        let executable = which::which(name).map_err(|_| match Path::new(name).is_file() {
-            true if name.contains('/') => format!("the program {name} is not executable"),
-            true => format!("the program {name} is not in the PATH: write ./{name}"),
-            false => format!("there is no program {name}"),
+        let executable = which::which(name).map_err(|_| {
+            if !Path::new(name).is_file() {
+                format!("there is no program {name}")
+            } else if name.contains('/') {
+                format!("the program {name} is not executable")
+            } else {
+                format!("the program {name} is not in the PATH: write ./{name}")
+            }
         })?;
         refuse_foreign(name, &executable)?;
         let mut digest = Sha256::new();
@@ -72,8 +76,11 @@ impl Program {
             }
             digest.update(word);
             let is_folder = word.contains(['/', '.']) && Path::new(word).is_dir();
-            let folder = path::absolute(word).ok().filter(|_| is_folder);
-            arguments.push(folder.map_or_else(|| word.clone(), |path| path.display().to_string()));
+            if is_folder && let Ok(folder) = path::absolute(word) {
+                arguments.push(folder.display().to_string());
+            } else {
+                arguments.push(word.clone());
+            }
         }
         let digest = format!("{:x}", digest.finalize());
         Ok(Program {

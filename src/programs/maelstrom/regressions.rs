@@ -17,8 +17,9 @@ fn are_calls_served(run: &Run) -> bool {
 }
 
 impl Test {
-    /// Whether a replay could have shown its bug. Each call must be served. After a fault, a fix may
-    /// be to refuse a call, so it is enough that some call succeeds, and that the final reads do.
+    /// Whether a replay could have shown its bug. Each call must be served. After a fault, a fix
+    /// may be to refuse a call, so it is enough that some call succeeds, and that the final reads
+    /// do.
     pub(super) fn has_evidence(&self, Trace { plan, run, .. }: &Trace) -> bool {
         are_calls_served(run)
             || match skip::of(self.settings.workload, run) {

@@ -193,7 +193,9 @@ impl Run {
             past[call.invoked] = true;
             past[call.last_step()] = true;
         }
-        if let Some(last) = past.last_mut().filter(|_| violation.calls.is_empty()) {
+        if let Some(last) = past.last_mut()
+            && violation.calls.is_empty()
+        {
             *last = true;
         }
         let mut involved = BTreeSet::new();
@@ -208,7 +210,9 @@ impl Run {
                 }
             }
             // An aimed fault needs the steps that lead its node to the point.
-            if let (Event::FaultBegins(fault), Some(_)) = (step.event, &step.hit) {
+            if let Event::FaultBegins(fault) = step.event
+                && step.hit.is_some()
+            {
                 involved.extend(fault.node().map(Address::Node));
             }
             past[index] |= step.at.is_none() && !matches!(step.event, Event::Timeout { .. });

@@ -41,7 +41,7 @@ fn apply(request: &Fields<'_>, current: Option<&String>) -> Effect {
     let holds = |field| current.is_some_and(|old| canonical(old) == canonical(request.text(field)));
     let write = |field| Effect {
         response: format!(r#""type":"{kind}_ok""#),
-        written: (!holds(field)).then(|| request.text(field).to_owned()),
+        written: if holds(field) { None } else { Some(request.text(field).to_owned()) },
     };
     match (kind.as_str(), current) {
         ("read", Some(value)) => {

@@ -53,8 +53,8 @@ pub fn candidates(pass: OwnPass, best: &Trace) -> Vec<Plan> {
     }
 }
 
-/// The plan with only the calls that contradict each other, and that which ends right after the last
-/// of them.
+/// The plan with only the calls that contradict each other, and that which ends right after the
+/// last of them.
 fn up_to_contradiction(best: &Trace) -> Vec<Plan> {
     let run = &best.run;
     let time = |step: usize| run.steps[step].time.saturating_sub(run.origin);
@@ -72,8 +72,10 @@ pub fn cut_to_causal_past(test: &Test, program: &Program, best: &mut Trace) {
     let Some(violation) = best.verdict.violation().filter(|it| it.is_irrevocable) else { return };
     let steps = best.run.steps.iter().zip(best.run.causal_past(violation));
     let mut cut = BTreeMap::new();
-    for at in steps.filter_map(|(step, matters)| step.at.filter(|_| matters)) {
-        *cut.entry(at).or_default() += 1;
+    for (step, matters) in steps {
+        if matters && let Some(at) = step.at {
+            *cut.entry(at).or_default() += 1;
+        }
     }
     let plan = best.plan.with(|plan| plan.extra.cut = Some(cut));
     if let Ok(trace) = Trace::record(test, program, &plan)

@@ -266,7 +266,10 @@ impl Simulation<'_> {
                 self.decide_overlap()?;
             }
             let is_going_on = self.advance_phase() && goes_on(self);
-            let Some((&due, &pending)) = self.queue.iter().next().filter(|_| is_going_on) else {
+            if !is_going_on {
+                return Ok(());
+            }
+            let Some((&due, &pending)) = self.queue.iter().next() else {
                 return Ok(());
             };
             let (now, written) = self.host.wait(due.time);
@@ -312,10 +315,12 @@ impl Simulation<'_> {
             Phase::Drain if are_clients_idle() && self.settings.workload.has_final_phase() => {
                 self.phase = Phase::Recovery;
                 // A node that doubles its waits may wait for as long again as a fault has lasted.
-                let backoff =
-                    long_faults::longest(&self.plan.faults).filter(|_| self.settings.long_faults);
-                self.queue
-                    .schedule(self.now + backoff.unwrap_or(0) + RECOVERY, Pending::FinalPhase);
+                let backoff = if self.settings.long_faults {
+                    long_faults::longest(&self.plan.faults).unwrap_or(0)
+                } else {
+                    0
+                };
+                self.queue.schedule(self.now + backoff + RECOVERY, Pending::FinalPhase);
             }
             Phase::Drain | Phase::Final { .. } if are_clients_idle() => {
                 if !self.awaits_answers() {
@@ -361,18 +366,16 @@ impl Simulation<'_> {
             *self.steps_taken.entry(at).or_default() += 1;
         }
         self.recorded_bytes += size_of::<Step>();
-        let (sent, stderr, switches, power_loss, hit, lost_pages) = Default::default();
-        let time = self.now;
         self.run.steps.push(Step {
-            time,
+            time: self.now,
             at,
             event,
-            sent,
-            stderr,
-            switches,
-            power_loss,
-            hit,
-            lost_pages,
+            sent: Vec::new(),
+            stderr: String::new(),
+            switches: Vec::new(),
+            power_loss: None,
+            hit: None,
+            lost_pages: None,
         });
     }
 

@@ -10,11 +10,12 @@ use crate::maelstrom::workload::{reads, writes};
 /// The verdict on a run that lacks evidence in the way `kind`, with the details of the run.
 pub fn verdict(kind: Skip, run: &Run) -> Verdict {
     let node = failed_final_read(run).and_then(|call| run.steps[call.invoked].at);
-    match node.filter(|_| kind == Skip::FinalReadFails) {
-        Some(node) => {
-            Verdict::vacuous(kind, format!("the final read at {} fails", run.names.of(node)))
-        }
-        None => Verdict::vacuous(kind, kind.to_string()),
+    if let Some(node) = node
+        && kind == Skip::FinalReadFails
+    {
+        Verdict::vacuous(kind, format!("the final read at {} fails", run.names.of(node)))
+    } else {
+        Verdict::vacuous(kind, kind.to_string())
     }
 }
 
@@ -24,7 +25,8 @@ pub fn of(workload: Workload, run: &Run) -> Option<Skip> {
     match workload {
         _ if successes().next().is_none() => Some(Skip::NoRequestSucceeds),
         Workload::Echo => None,
-        Workload::UniqueIds => (successes().count() == 1).then_some(Skip::OneIdOnly),
+        Workload::UniqueIds if successes().count() == 1 => Some(Skip::OneIdOnly),
+        Workload::UniqueIds => None,
         _ if !successes().any(|call| writes(&call.request)) => Some(Skip::NoWriteSucceeds),
         _ if run.final_phase().is_some() && !final_calls(run).iter().any(has_read) => {
             Some(Skip::NoFinalReadSucceeds)
@@ -37,7 +39,8 @@ pub fn of(workload: Workload, run: &Run) -> Option<Skip> {
 
 /// The calls of the final phase, if there is one.
 fn final_calls(run: &Run) -> &[Call] {
-    let (calls, begin) = (run.workload_calls(), run.final_phase().unwrap_or(usize::MAX));
+    let calls = run.workload_calls();
+    let begin = run.final_phase().unwrap_or(usize::MAX);
     &calls[calls.partition_point(|call| call.invoked < begin)..]
 }
 

@@ -84,8 +84,12 @@ impl Histogram {
     }
 
     fn percentiles(&self) -> Option<Percentiles> {
-        let [median, p95, p99, maximum] = [50, 95, 99, 100].map(|percent| self.percentile(percent));
-        Some(Percentiles { median: median?, p95: p95?, p99: p99?, maximum: maximum? })
+        Some(Percentiles {
+            median: self.percentile(50)?,
+            p95: self.percentile(95)?,
+            p99: self.percentile(99)?,
+            maximum: self.percentile(100)?,
+        })
     }
 }
 
@@ -134,7 +138,8 @@ impl AddAssign for Statistics {
 impl Statistics {
     /// The counts of one run.
     pub fn of(workload: Workload, run: &Run) -> Statistics {
-        let (preemptions, steps) = (run.preemptions().count() as u64, run.steps.len() as u64);
+        let preemptions = run.preemptions().count() as u64;
+        let steps = run.steps.len() as u64;
         let mut counts = Statistics { preemptions, steps, ..Statistics::default() };
         for call in run.workload_calls().iter().filter(|call| call.outcome() == Outcome::Ok) {
             counts.latencies.add(run.steps[call.last_step()].time - run.steps[call.invoked].time);
@@ -183,7 +188,8 @@ impl Statistics {
 pub fn longest_fault(run: &Run) -> Time {
     let successes = run.calls.iter().filter(|call| call.outcome() == Outcome::Ok);
     let last = successes.map(|call| call.last_step()).max().unwrap_or(0);
-    let (mut present, mut longest) = (Vec::new(), 0);
+    let mut present = Vec::new();
+    let mut longest = 0;
     for step in &run.steps[..last] {
         if let Event::FaultBegins(fault) = step.event {
             present.push((fault, step.time));
@@ -200,7 +206,9 @@ pub fn longest_fault(run: &Run) -> Time {
 /// The share of the requests that have succeeded, and the number of messages for each request.
 fn rates(totals: &Totals<Statistics>) -> (f64, f64) {
     let sum = |count: fn(&Outcomes) -> u64| totals.calls.values().map(|it| count(it) as f64).sum();
-    let [ok, fail, info]: [f64; 3] = [sum(|it| it.ok), sum(|it| it.fail), sum(|it| it.info)];
+    let ok: f64 = sum(|it| it.ok);
+    let fail = sum(|it| it.fail);
+    let info = sum(|it| it.info);
     let requests = (ok + fail + info).max(1.0);
     // The sum of no floats is negative zero.
     (ok.abs() / requests, totals.statistics.messages as f64 / requests)
@@ -208,7 +216,8 @@ fn rates(totals: &Totals<Statistics>) -> (f64, f64) {
 
 /// The field `statistics` of a report in JSON, without the keys that every kind of test has.
 pub fn json(totals: &Totals<Statistics>) -> Value {
-    let (counts, (availability, messages_per_request)) = (&totals.statistics, rates(totals));
+    let counts = &totals.statistics;
+    let (availability, messages_per_request) = rates(totals);
     let requests = totals.calls.iter().map(|(kind, Outcomes { ok, fail, info })| {
         (kind, json!({ "ok": ok, "failed": fail, "unknown": info }))
     });
@@ -233,7 +242,8 @@ pub fn json(totals: &Totals<Statistics>) -> Value {
 
 /// The statistics as lines of text.
 pub fn lines(totals: &Totals<Statistics>) -> Vec<String> {
-    let (counts, (availability, messages_per_request)) = (&totals.statistics, rates(totals));
+    let counts = &totals.statistics;
+    let (availability, messages_per_request) = rates(totals);
     let Statistics { messages, begun_faults, steps, .. } = counts;
     let seconds = time::in_seconds(totals.microseconds);
     let mut lines =

@@ -23,7 +23,7 @@ pub fn judges(settings: &Settings) -> Option<Judges<'_>> {
         Workload::TxnRwRegister => ("rw-register", levels()),
         Workload::TxnListAppend => ("list-append", levels()),
     };
-    let nil_reads = (settings.workload == Workload::LinKv).then_some(NilReads::Value);
+    let nil_reads = if settings.workload == Workload::LinKv { Some(NilReads::Value) } else { None };
     Some(Judges { object, models, nil_reads })
 }
 
@@ -43,7 +43,12 @@ pub fn of(settings: &Settings, run: &Run, stop: Option<Stop>) -> Result<Verdict,
     };
     let outcomes = Vec::from_iter(run.workload_calls().iter().map(Call::outcome));
     let unavailable = unavailability(&outcomes, settings, "requests", FrontEnd::COMMAND_LINE);
-    Ok(unavailable.filter(|_| verdict.violation().is_none()).map_or(verdict, Verdict::Violated))
+    if let Some(violation) = unavailable
+        && verdict.violation().is_none()
+    {
+        return Ok(Verdict::Violated(violation));
+    }
+    Ok(verdict)
 }
 
 /// The verdict of the workload's check. A violation needs no further evidence, but a pass does.

@@ -83,7 +83,8 @@ impl Generator {
 
     fn on_register(&mut self) -> Value {
         let (key, value) = self.transactions.draw_access();
-        let [from, to] = [(); 2].map(|()| self.random.below(REGISTER_VALUES));
+        let from = self.random.below(REGISTER_VALUES);
+        let to = self.random.below(REGISTER_VALUES);
         match value {
             None => json!({ "type": "read", "key": key }),
             Some(_) if self.random.one_in(3) => json!({ "type": "write", "key": key, "value": to }),

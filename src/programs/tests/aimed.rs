@@ -41,7 +41,8 @@ fn report(folder: &Folder, command: &str, status: i32) -> Value {
 }
 
 fn a_crash_falls_between_an_answer_and_its_write() {
-    let (folder, sentence) = (store(), "s1 crashes before write log, after sync log");
+    let folder = store();
+    let sentence = "s1 crashes before write log, after sync log";
     let options = "--nemesis crash --seeds 0..6";
     folder.expect(
         &test("answers-first", &format!("{options} --set spared-points=all")),
@@ -100,7 +101,8 @@ fn a_server_that_can_never_start_is_not_blamed_on_a_fault() {
 
 /// A folder like that of `store`, whose server runs `script` before the store.
 fn store_after(script: &str) -> Folder {
-    let (folder, old) = (store(), "\"./self cluster-node store set {syncs} {bug}\"");
+    let folder = store();
+    let old = "\"./self cluster-node store set {syncs} {bug}\"";
     let new = format!(
         "['sh', '-c', '{script}; exec {{here}}/self cluster-node store set {{syncs}} {{bug}}']"
     );
@@ -145,7 +147,8 @@ fn a_segmentation_fault_after_a_disk_error_is_a_violation() {
 }
 
 fn keep_going_groups_failures_by_their_points() {
-    let (folder, command) = (store(), test("fragile", &format!("{BOOTS} --keep-going")));
+    let folder = store();
+    let command = test("fragile", &format!("{BOOTS} --keep-going"));
     let found = report(&folder, &command, 1);
     let failures = found["failures"].as_array().unwrap();
     let of =
@@ -195,7 +198,9 @@ fn aimed_faults_keep_to_their_targets() {
     folder.write("store.toml", &file);
     for (targets, most) in [("one", 1), ("all", 2)] {
         let options = format!("--nemesis crash --nemesis-targets {targets} --set spared-nodes=s3");
-        let (mut down, mut most_down, mut aimed) = (0, 0, 0);
+        let mut down = 0;
+        let mut most_down = 0;
+        let mut aimed = 0;
         for seed in [1, 3, 5, 7] {
             folder.expect(
                 &test("none", &format!("{options} --seeds {seed} --save run.json")),
@@ -215,7 +220,8 @@ fn aimed_faults_keep_to_their_targets() {
 }
 
 fn a_server_may_exit_at_a_disk_error_but_may_not_repeat_a_failed_sync() {
-    let (folder, options) = (store(), "--nemesis disk-error --seeds 0..20");
+    let folder = store();
+    let options = "--nemesis disk-error --seeds 0..20";
     folder.expect(&test("none", options), 0, "s1 has exited in");
     // The next append writes the last page of a log again, so an entry must be longer than that.
     let file = folder.read("store.toml").replace("client s1", "client s1 5000");
@@ -243,7 +249,8 @@ fn program(options: &str, bug: &str) -> String {
 }
 
 fn a_program_is_crashed_between_two_calls() {
-    let (folder, sentence) = (Folder::new(), "n0 crashes before write set, after truncate set");
+    let folder = Folder::new();
+    let sentence = "n0 crashes before write set, after truncate set";
     folder.expect(
         &program("--nemesis crash --seeds 0..10 --save run.json", "in-place"),
         1,
@@ -269,7 +276,8 @@ fn a_program_is_crashed_between_two_calls() {
 }
 
 fn a_program_may_exit_at_a_disk_error_but_may_not_ignore_it() {
-    let (folder, options) = (Folder::new(), "--nemesis disk-error --seeds 0..10 --repeat 2");
+    let folder = Folder::new();
+    let options = "--nemesis disk-error --seeds 0..10 --repeat 2";
     folder.expect(&program(options, "none"), 0, "no violation");
     let refusing = program("--nemesis disk-error --seeds 0..20 --json", "refuses-init");
     let refusing: Value = serde_json::from_str(&folder.expect(&refusing, 0, "")).unwrap();

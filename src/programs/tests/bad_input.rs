@@ -67,7 +67,9 @@ fn a_program_for_another_system_is_refused() {
     // With an emulator, Linux executes the other processor's programs.
     fs::write(folder.path("node"), &foreign).unwrap();
     let is_emulated = std::process::Command::new(folder.path("node")).output().is_ok();
-    programs.extend((!is_emulated).then_some((target, foreign)));
+    if !is_emulated {
+        programs.push((target, foreign));
+    }
     folder.write("c.toml", &store("kv").replace("./self", "./node"));
     for (target, bytes) in programs {
         fs::write(folder.path("node"), bytes).unwrap();

@@ -162,7 +162,8 @@ pub fn with_script(script: &str, more: &str) -> Folder {
 }
 
 fn a_server_that_exits_fails_unless_the_file_expects_it() {
-    let (script, ready) = ("echo up; sleep 0.5; echo the last words; exit 7", "ready.log = 'up'");
+    let script = "echo up; sleep 0.5; echo the last words; exit 7";
+    let ready = "ready.log = 'up'";
     let test = "test c.toml --seeds 0 --full";
     let printed = with_script(script, ready).expect("test c.toml", 1, "nodes keep running");
     assert!(printed.contains("s2 exits with status 7") && printed.contains("s2 | the last words"));
@@ -187,8 +188,9 @@ fn a_run_without_evidence_is_vacuous() {
         let command = format!("['sh', '-c', '''while read call; do {script}; done''']");
         with_file(&store(object).replace("\"./self cluster-node client s1\"", &command))
     };
-    let [ok, fail] =
-        ["ok", "fail"].map(|kind| format!(r#"echo "{{\"type\":\"{kind}\",\"value\":null}}""#));
+    let echo = |kind: &str| format!(r#"echo "{{\"type\":\"{kind}\",\"value\":null}}""#);
+    let ok = echo("ok");
+    let fail = echo("fail");
     let only = |pattern: &str| format!("case $call in *{pattern}*) {ok};; *) {fail};; esac");
     for (folder, options, kind) in [
         (with_client("kv", &fail), "", "no-request-succeeds"),

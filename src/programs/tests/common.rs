@@ -59,8 +59,8 @@ impl Folder {
     #[track_caller]
     pub fn expect(&self, arguments: &str, status: i32, text: &str) -> String {
         let output = self.command(arguments).output().unwrap();
-        let [stdout, stderr] =
-            [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        let stdout = String::from_utf8(output.stdout).unwrap();
+        let stderr = String::from_utf8(output.stderr).unwrap();
         assert!(
             output.status.code() == Some(status)
                 && (stdout.contains(text) || stderr.contains(text)),

@@ -129,7 +129,8 @@ fn a_failure_is_listed_once_and_saved_with_a_page() {
 
 fn the_result_depends_on_neither_the_jobs_nor_the_folder() {
     let command = "sh -c 'for way in right in-place unsynced; do sh save $way; done'";
-    let [one, other] = ["--jobs 1", "--jobs 3"].map(|jobs| report(&folder(), (jobs, command), 1));
+    let one = report(&folder(), ("--jobs 1", command), 1);
+    let other = report(&folder(), ("--jobs 3", command), 1);
     assert_eq!(one, other);
 }
 
@@ -144,7 +145,8 @@ fn the_reuse_of_inode_numbers_changes_no_result() {
 }
 
 fn a_test_without_evidence_does_not_pass() {
-    let (folder, right) = (folder(), "sh save right");
+    let folder = folder();
+    let right = "sh save right";
     let early = "sh -ec 'echo new > n; sync n; printf saved; mv n config; sync .'";
     for (options, command, status, text) in [
         ("", "sh -c 'sh save right > /dev/null'", 3, "the command prints no promise"),
@@ -240,7 +242,8 @@ fn only_a_sync_of_the_folders_file_system_counts() {
 }
 
 fn a_test_that_fails_without_a_fault_is_refused() {
-    let (folder, right) = (folder(), "sh save right");
+    let folder = folder();
+    let right = "sh save right";
     for (options, command, text) in [
         (
             "--check 'echo wrong; false'",
@@ -263,7 +266,8 @@ fn a_test_that_fails_without_a_fault_is_refused() {
 }
 
 fn a_check_that_hangs_is_a_failure() {
-    let (folder, command) = (folder(), "sh -c 'for n in 1 2 3 4 5; do sh save in-place; done'");
+    let folder = folder();
+    let command = "sh -c 'for n in 1 2 3 4 5; do sh save in-place; done'";
     for (wait, text) in [("sleep 9", "the check hangs"), (":", "computes for more than 0.2 s")] {
         let options = format!("--cpu-limit 0.2s --check 'until [ -s config ]; do {wait}; done'");
         let printed = folder.expect(&crash(&options, command), 1, text);
@@ -272,7 +276,8 @@ fn a_check_that_hangs_is_a_failure() {
 }
 
 fn too_much_is_refused_or_sampled() {
-    let (folder, check) = (folder(), "--check '! grep -aqsvx \"[0-9]*\" log'");
+    let folder = folder();
+    let check = "--check '! grep -aqsvx \"[0-9]*\" log'";
     let many = "sh -c 'for n in $(seq 50); do echo $n >> log; done; echo a'";
     let sample = crash(&format!("{check} --no-power-loss --points 5"), many);
     let printed = folder.expect(&sample, 3, "more than 5 points, so only a sample");

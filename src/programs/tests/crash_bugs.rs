@@ -177,8 +177,8 @@ impl ServerBug {
             format!("test '{EXAMPLES}/servers/{file}.toml' {options} --repeat 1 {more}")
         };
         let seeds = if self.test.contains("--seeds") { "" } else { "--seeds 0..40" };
-        let (folder, search) =
-            (Folder::new(), format!("{seeds} --max-steps 0 --full --save bug.json"));
+        let folder = Folder::new();
+        let search = format!("{seeds} --max-steps 0 --full --save bug.json");
         folder.expect(&command(self.test, &search), 1, self.symptom);
         let replayed = folder.expect("replay bug.json --confirm-command", 0, "is violated");
         assert!(!replayed.contains("the first difference"), "{replayed}");

@@ -28,7 +28,8 @@ pub fn all() -> Vec<Trial> {
 }
 
 fn each_ignored_error_is_found_and_named() {
-    let (folder, steps) = (folder(), ["echo new > n", "sync n", "mv n config", "sync .", "echo a"]);
+    let folder = folder();
+    let steps = ["echo new > n", "sync n", "mv n config", "sync .", "echo a"];
     for (ignored, cause, error) in [
         (0, "a disk error,", "2 write n, 4 bytes at 0 (fails with EIO)"),
         (1, "a disk error and a power loss", "3 sync n (fails with EIO)"),
@@ -140,7 +141,8 @@ fn a_crash_in_the_recovery_needs_its_switch() {
 }
 
 fn a_recovery_that_is_not_tested_is_named() {
-    let (folder, right) = (folder(), "sh save right");
+    let folder = folder();
+    let right = "sh save right";
     folder.expect(&crash("--crash-recovery", right), 0, "but no recovery is crashed");
     let once = "--check 'mkdir new && sh check'";
     folder.expect(&crash(once, right), 0, "no failure");

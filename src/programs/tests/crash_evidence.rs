@@ -23,7 +23,8 @@ pub fn all() -> Vec<Trial> {
 
 fn a_check_that_reads_outside_the_folder_is_incomplete() {
     // Each command has its own `/tmp`, but shares `/var/tmp`.
-    let (folder, home) = (folder(), TempDir::new_in("/var/tmp").unwrap());
+    let folder = folder();
+    let home = TempDir::new_in("/var/tmp").unwrap();
     let file = home.path().join("file");
     for (change, check, status) in [
         ("echo a > $f", "grep -q a $f", 3),
@@ -59,7 +60,8 @@ fn a_store_in_tmp_is_tested_and_saved() {
 }
 
 fn a_store_in_tmp_that_cannot_be_tested_gets_a_remedy() {
-    let (folder, of_host) = (folder(), TempDir::new_in("/tmp").unwrap());
+    let folder = folder();
+    let of_host = TempDir::new_in("/tmp").unwrap();
     let random = "sh -c 'cd $(mktemp -d) && echo new > config && echo saved'";
     for (check, status) in [("cat config", 2), ("test ! -e config || test -s config", 3)] {
         let options = format!("--check 'cd $(mktemp -d); {check}'");
@@ -92,7 +94,8 @@ fn promises_that_are_partly_buffered_are_noticed() {
 }
 
 fn a_file_that_crosses_the_border_of_the_folder_is_incomplete() {
-    let (folder, home) = (folder(), TempDir::new_in("/var/tmp").unwrap());
+    let folder = folder();
+    let home = TempDir::new_in("/var/tmp").unwrap();
     for (script, status) in [
         ("echo new > $out/n; mv $out/n config", 3),
         ("echo new > $out/n; ln $out/n n; mv n config", 3),

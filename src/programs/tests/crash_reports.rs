@@ -77,7 +77,8 @@ fn a_search_can_stop_at_its_first_failure() {
 }
 
 fn an_interrupt_reports_the_failures_so_far() {
-    let (folder, shared) = (folder(), TempDir::new_in("/var/tmp").unwrap());
+    let folder = folder();
+    let shared = TempDir::new_in("/var/tmp").unwrap();
     let sign = shared.path().join("sign");
     let check = format!("grep -qx 9 config && touch {} && {SPIN}; test -s config", sign.display());
     let mut command = folder.command(&crash(&format!("--json -j 1 --check '{check}'"), MANY));

@@ -26,7 +26,8 @@ echo >> "$LOG"
 "#;
 
 fn the_report_is_that_of_full_checks_for_any_number_of_jobs() {
-    let (folder, log) = (Folder::new(), NamedTempFile::new_in("/var/tmp").unwrap());
+    let folder = Folder::new();
+    let log = NamedTempFile::new_in("/var/tmp").unwrap();
     fs::create_dir(folder.path("work")).unwrap();
     folder.write("work/save", SAVE);
     folder.write("work/check", CHECK);

@@ -38,7 +38,8 @@ fn report(folder: &Folder, line: &str, status: i32) -> Value {
 
 fn a_cluster_is_tested_and_replayed_without_the_command_line() {
     let folder = with_file(&store("kv"));
-    let (nemesis, default) = (vec![Nemesis::PowerLoss], Settings::default());
+    let nemesis = vec![Nemesis::PowerLoss];
+    let default = Settings::default();
     let settings =
         Settings { time_limit: 2.0, rate: 30.0, nemesis, nemesis_interval: 0.4, ..default };
     let test_with = |setting: &str| {
@@ -159,14 +160,16 @@ fn both_kinds_have_the_same_keys_in_json() {
         let options = format!("--node-count 1 --time-limit 3 --rate 20 --seeds {seed} --json");
         report(&folder, &test_of("lin-kv", &options, "none"), 0)
     };
-    let (program, cluster) = (of_program(0), report(&folder, "test c.toml --seeds 0 --json", 0));
+    let program = of_program(0);
+    let cluster = report(&folder, "test c.toml --seeds 0 --json", 0);
     let executable = &program["program_digests"]["./self"];
     assert_eq!(executable.as_str().map(str::len), Some(64), "{program}");
     assert_eq!(*executable, cluster["program_digests"]["/seedbed/cluster/self"]);
     assert_eq!(cluster["run_digest"], cluster["digest"]);
     assert_eq!(program["run_digest"], of_program(0)["run_digest"]);
     assert_ne!(program["run_digest"], of_program(1)["run_digest"]);
-    let [old, new] = ["requests", "calls"].map(|key| &program["statistics"][key]["cas"]);
+    let old = &program["statistics"]["requests"]["cas"];
+    let new = &program["statistics"]["calls"]["cas"];
     assert_eq!(
         [&old["ok"], &old["failed"], &old["unknown"]],
         [&new["ok"], &new["fail"], &new["info"]]

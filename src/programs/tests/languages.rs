@@ -48,7 +48,8 @@ fn the_example_in_javascript() {
 }
 
 fn the_commands_of_the_manual_print_what_it_shows() {
-    let (folder, page) = (Folder::new(), include_str!("../../../docs/first-program.md"));
+    let folder = Folder::new();
+    let page = include_str!("../../../docs/first-program.md");
     folder.write("ids.py", first_block(page, "python"));
     folder.expect_as_on_page(&page.replace("-- python3 ", &format!("-- '{}' ", python())));
 }

@@ -39,7 +39,8 @@ fn the_monotonic_clock_starts_again_after_a_power_loss() {
         folder.expect(&format!("test c.toml {options}"), 0, "no violation")
     };
     let crashes = test("crash");
-    let (kept, other) = (uptimes(&crashes, "s1"), uptimes(&crashes, "s2"));
+    let kept = uptimes(&crashes, "s1");
+    let other = uptimes(&crashes, "s2");
     assert!(kept.len() > 1 && kept.is_sorted() && kept[0].abs_diff(other[0]) > 9, "{crashes}");
     let reset = uptimes(&test("power-loss"), "s1");
     assert!(reset.len() > 1 && reset[1..].iter().all(|it| *it < reset[0]), "{reset:?}");
@@ -77,7 +78,8 @@ fn each_node_has_its_own_tmp() {
 fn no_descriptor_changes_a_file_in_the_hosts_tmp() {
     let host = tempfile::NamedTempFile::new_in("/tmp").unwrap();
     let state = || host.path().metadata().map(|it| (it.permissions(), it.modified().ok())).unwrap();
-    let (before, change) = (state(), "{here}/self cluster-node change-attributes");
+    let before = state();
+    let change = "{here}/self cluster-node change-attributes";
     let script = format!(
         "! {change} <{} && : >/tmp/own && {change} </tmp/own || exit",
         host.path().display()

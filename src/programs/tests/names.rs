@@ -27,7 +27,8 @@ fn both_names_of_an_option_give_the_same_trace() {
 }
 
 fn a_cluster_file_takes_either_name_of_a_key() {
-    let (folder, former) = (Folder::new(), STORE.replace("{object}", "set"));
+    let folder = Folder::new();
+    let former = STORE.replace("{object}", "set");
     let current = former.replace("time-limit", "duration").replace("nemesis-", "fault-");
     let variables = "[environment]\nLOAD = '{duration} {time-limit}'";
     for (file, option) in [(&former, "--duration"), (&current, "--time-limit")] {

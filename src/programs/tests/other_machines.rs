@@ -97,17 +97,23 @@ fn a_race_replays_with_another_version_of_a_file_without_symbols() {
     folder.expect(&test, 1, " is preempted for ");
     let mut trace = folder.json("race.json");
     let site = &mut trace["plan"]["preemptions"][0]["site"];
-    (site["address"], site["offset"], site["function"]) = (json!(8), json!(8), json!(null));
+    site["address"] = json!(8);
+    site["offset"] = json!(8);
+    site["function"] = json!(null);
     folder.write("race.json", &trace.to_string());
     folder.expect("replay race.json -- ./self racy-node", 0, "at similar instructions");
     folder.expect("replay race.json -- ./self racy-node --lock", 1, "no longer occurs");
 }
 
 fn a_trace_names_neither_checkout_nor_home() {
-    let (laptop, runner, elsewhere) = (with_store(), with_store(), Folder::new());
+    let laptop = with_store();
+    let runner = with_store();
+    let elsewhere = Folder::new();
     std::os::unix::fs::symlink(laptop.path(""), elsewhere.path("link")).unwrap();
-    let (program, checkout) = (std::env::current_exe().unwrap(), elsewhere.path("link/self"));
-    let [home, checkout] = [&program, &checkout].map(|it| it.parent().unwrap().to_str().unwrap());
+    let program = std::env::current_exe().unwrap();
+    let checkout = elsewhere.path("link/self");
+    let home = program.parent().unwrap().to_str().unwrap();
+    let checkout = checkout.parent().unwrap().to_str().unwrap();
     let of_program =
         format!("-w echo --node-count 1 --time-limit 1 -- '{checkout}/self' node echo none");
     for (name, test) in [("cluster.json", "store.toml"), ("program.json", &of_program)] {
@@ -153,7 +159,8 @@ fn a_program_may_change_its_root() {
 
 /// Without root, the program stays the owner of all folders, and so passes with both.
 fn another_user_reaches_its_private_files_or_the_test_is_incomplete() {
-    let (folder, elsewhere) = (Folder::new(), Folder::new());
+    let folder = Folder::new();
+    let elsewhere = Folder::new();
     let user = if is_root() { "setpriv --reuid=65534 --regid=65534 --clear-groups" } else { "" };
     folder.write(
         "store.sh",

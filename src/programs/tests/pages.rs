@@ -70,7 +70,8 @@ fn a_heading_says_what_went_wrong() {
 fn the_card_of_a_service_has_what_its_responses_show() {
     let options = "--node-count 1 --time-limit 2 --rate 20 --key-count 1 --seeds 0";
     let (page, _) = page("lin-kv", &format!("{options} --max-writes-per-key 99"), "none", 0);
-    let (mut shown, mut reads) = (Value::Null, 0);
+    let mut shown = Value::Null;
+    let mut reads = 0;
     let mut labels = Vec::new();
     for (index, step) in list(&page["steps"]).iter().enumerate() {
         for update in list(&step["updates"]) {
@@ -82,8 +83,10 @@ fn the_card_of_a_service_has_what_its_responses_show() {
             }
         }
         let sent = list(&page["messages"]).iter().find(|message| message["sent"] == index);
-        let read = sent.filter(|_| step["node"] == 1).and_then(|it| it["text"].as_str());
-        if let Some((_, value)) = read.and_then(|text| text.split_once("value: ")) {
+        if step["node"] == 1
+            && let Some(text) = sent.and_then(|it| it["text"].as_str())
+            && let Some((_, value)) = text.split_once("value: ")
+        {
             assert_eq!(shown, value.trim_end_matches('}'), "step {index}");
             reads += 1;
         }

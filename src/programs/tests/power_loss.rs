@@ -29,7 +29,8 @@ fn a_node_that_syncs_survives_power_losses_and_crashes() {
     assert_eq!(report["uncovered"], json!([]));
 
     // A node that is down for two reasons starts once.
-    let (mut is_down, mut overlaps) = (true, 0);
+    let mut is_down = true;
+    let mut overlaps = 0;
     for step in folder.json("run.json")["run"]["steps"].as_array().unwrap() {
         if step["event"] == "boot" {
             assert!(std::mem::take(&mut is_down));

@@ -69,7 +69,8 @@ fn a_race_in_rust_without_a_system_call() {
 /// `seedbed TEST --time-limit 10 --seeds 0..300 --keep -- ./self racy-node`.
 fn a_race_that_was_kept_on_the_other_processor_guards_here() {
     let other = [Processor::X86_64, Processor::Arm64].into_iter().find_map(Processor::if_foreign);
-    let (folder, other) = (Folder::new(), other.unwrap());
+    let folder = Folder::new();
+    let other = other.unwrap();
     let stored = format!("{}/tests/stored/race-{other}.json", env!("CARGO_MANIFEST_DIR"));
     std::fs::create_dir(folder.path("kept")).unwrap();
     std::fs::copy(stored, folder.path("kept/race.json")).unwrap();

@@ -64,8 +64,8 @@ fn a_server_that_only_serves_reads_is_a_violation() {
     // One client that can write is enough, unless the file asks for more.
     let replica =
         "[[client]]\nnames = ['c0']\ncommand = './self cluster-node reader s1'\n[[client]]";
-    let (text, test) =
-        (store("kv").replace("[[client]]", replica), "test c.toml --max-steps 0 --seeds 0..2");
+    let text = store("kv").replace("[[client]]", replica);
+    let test = "test c.toml --max-steps 0 --seeds 0..2";
     with_file(&text).expect(test, 0, "the last writes of c0 all fail in 2 runs");
     with_file(&format!("each-takes-writes = true{text}")).expect(test, 1, SERVES_CALLS);
     for object in ["kv", "set", "counter", "list-append"] {
@@ -111,9 +111,11 @@ fn a_slow_restart_is_no_violation_of_an_own_history() {
     for (reads, status, text) in [(5, 3, "gives up before a slow restart"), (11, 1, SERVES_CALLS)] {
         let calls = [served.clone(), vec![read.clone(); reads]].concat();
         let folder = with_history("kv", "none", "", &calls);
-        let [slow, own] = [store_after("test -e log && sleep 7", ""), folder.read("c.toml")];
-        let [slow, own] = [&slow, &own].map(|text| text.split_once("[[client]]").unwrap());
-        folder.write("c.toml", &[slow.0, own.1].join("[[client]]"));
+        let slow = store_after("test -e log && sleep 7", "");
+        let own = folder.read("c.toml");
+        let (servers, _) = slow.split_once("[[client]]").unwrap();
+        let (_, clients) = own.split_once("[[client]]").unwrap();
+        folder.write("c.toml", &[servers, clients].join("[[client]]"));
         let test = "test c.toml --seeds 0 --max-steps 0 --nemesis crash --set spared-points=all";
         folder.expect(test, status, text);
     }
@@ -190,7 +192,9 @@ fn with_history(object: &str, bug: &str, clients: &str, calls: &[(Value, Value)]
     let folder =
         with_file(&format!("{}{own}\n{clients}", text.split_once("[[client]]").unwrap().0));
     let lines = calls.iter().cloned().map(|(mut call, mut end)| {
-        (call["type"], call["process"], end["process"]) = ("invoke".into(), 0.into(), 0.into());
+        call["type"] = "invoke".into();
+        call["process"] = 0.into();
+        end["process"] = 0.into();
         format!("echo '{call}'; sleep 0.01; echo '{end}'; sleep 1\n")
     });
     folder.write("own.sh", &lines.collect::<String>());
@@ -198,7 +202,8 @@ fn with_history(object: &str, bug: &str, clients: &str, calls: &[(Value, Value)]
 }
 
 fn one_call_that_succeeds_hides_no_other_failure_of_an_own_history() {
-    let (ok, fail) = (json!({ "type": "ok", "value": "1" }), json!({ "type": "fail" }));
+    let ok = json!({ "type": "ok", "value": "1" });
+    let fail = json!({ "type": "fail" });
     let write =
         |key: &str, end: &Value| (json!({ "f": "write", "key": key, "value": "1" }), end.clone());
     let read =
@@ -244,9 +249,10 @@ fn the_cas_of_an_own_history_may_fail_but_not_hang() {
 }
 
 fn an_own_history_may_report_an_empty_queue_as_a_failure() {
-    let (ok, fail) = (json!({ "type": "ok", "value": 1 }), json!({ "type": "fail" }));
-    let (enqueue, dequeue) =
-        (json!({ "f": "enqueue", "value": 1 }), json!({ "f": "dequeue", "final": true }));
+    let ok = json!({ "type": "ok", "value": 1 });
+    let fail = json!({ "type": "fail" });
+    let enqueue = json!({ "f": "enqueue", "value": 1 });
+    let dequeue = json!({ "f": "dequeue", "final": true });
     let calls = [(enqueue, ok.clone()), (dequeue.clone(), ok), (dequeue, fail)];
     report(&with_history("queue", "none", "", &calls), "--seeds 0", 0);
     let stuck = with_history("queue", "none", "", &[calls[0].clone(), calls[2].clone()]);

@@ -50,7 +50,8 @@ impl Protocol for StandIn {
 fn action(world: &World, step: &Value) -> Result<Option<ActionKind>, &'static str> {
     let event = &step["event"];
     let target = |fault: &Value| fault["node"].as_u64().map(|node| NodeId(node as u8));
-    let (begins, ends) = (&event["fault-begins"], &event["fault-ends"]);
+    let begins = &event["fault-begins"];
+    let ends = &event["fault-ends"];
     let Some(at) = node(&step["at"]) else {
         let partition = serde_json::from_value::<Partition>(begins["partition"].clone());
         let kinds = [

@@ -69,7 +69,8 @@ fn keep_and_fix(
     fixed: &dyn Fn(&str) -> String,
 ) -> String {
     let seed = passing_seed(folder, first, broken);
-    let (file, as_json) = (keep(folder, broken), format!("{seed} --json"));
+    let file = keep(folder, broken);
+    let as_json = format!("{seed} --json");
     let back = folder.expect(&broken(&seed), 1, &format!("in the regression trace {file}, \""));
     let (_, replay) = after(&back, "replay:").split_once(" replay ").unwrap();
     folder.expect(&format!("replay {replay}"), 1, "is violated");
@@ -143,10 +144,12 @@ fn a_kept_trace_is_replayed_or_the_report_says_why_not() {
 }
 
 fn a_kept_trace_follows_its_cluster_file() {
-    let (folder, file) = (Folder::new(), STORE.replace("{object}", "set"));
+    let folder = Folder::new();
+    let file = STORE.replace("{object}", "set");
     folder.write("c.toml", &file);
     let kept = keep(&folder, &|it| cluster(&format!("--set syncs=no {it}")));
-    let (fixed, broken) = (cluster("--seeds 0..3"), cluster("--seeds 0..3 --set syncs=no"));
+    let fixed = cluster("--seeds 0..3");
+    let broken = cluster("--seeds 0..3 --set syncs=no");
     let absolute = broken.replace("c.toml", folder.path("c.toml").to_str().unwrap());
     Folder::new().expect(&absolute, 1, "in the regression trace");
     // A copy of the checkout owns its traces, although the original cluster file still exists.
@@ -165,7 +168,8 @@ fn a_kept_trace_follows_its_cluster_file() {
     folder.expect(&fixed, 2, "does not fit the cluster: it needs the nodes s1, c1, c2");
 
     folder.write("d.toml", &file);
-    let [fixed, broken] = [fixed, broken].map(|line| line.replace("c.toml", "d.toml"));
+    let fixed = fixed.replace("c.toml", "d.toml");
+    let broken = broken.replace("c.toml", "d.toml");
     folder.expect(&fixed, 0, "left to other tests: 1 regression trace");
     fs::remove_file(folder.path("c.toml")).unwrap();
     folder.expect(&fixed, 0, "was kept for c.toml, which is gone");
@@ -198,7 +202,8 @@ fn a_kept_trace_whose_calls_fail_is_no_pass() {
     // The node is down during the only call.
     let mut trace = folder.json(&file);
     let plan = &mut trace["plan"];
-    (plan["duration"], plan["calls"][0]["time"]) = (900_000.into(), 500_000.into());
+    plan["duration"] = 900_000.into();
+    plan["calls"][0]["time"] = 500_000.into();
     plan["faults"] = json!([{ "begin": 0, "end": 900_000, "fault": { "crash": { "node": 0 } } }]);
     folder.write(&file, &trace.to_string());
     folder.expect(&test("--seeds 0..2", "none"), 3, "so it tests nothing");
@@ -216,7 +221,8 @@ fn narrower_faults_skip_only_the_traces_that_they_exclude() {
     fs::create_dir(folder.path("k")).unwrap();
     let mut trace = folder.json("a.json");
     let during = |begin: u64, end: u64, fault: Value| {
-        let [begin, end] = [begin, end].map(|seconds| seconds * 1_000_000);
+        let begin = begin * 1_000_000;
+        let end = end * 1_000_000;
         json!({ "begin": begin, "end": end, "fault": fault })
     };
     let pause = |begin, end, node: u8| during(begin, end, json!({ "pause": { "node": node } }));

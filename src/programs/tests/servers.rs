@@ -105,7 +105,8 @@ fn the_start_works() {
 }
 
 fn nightly_the_page_on_real_servers_shows_what_is_printed() {
-    let (folder, page) = (Folder::new(), include_str!("../../../docs/first-cluster.md"));
+    let folder = Folder::new();
+    let page = include_str!("../../../docs/first-cluster.md");
     folder.expect_as_on_page(page);
     let file = folder.read("store/cluster.toml");
     assert!(file.contains(first_block(page, "toml")), "the guide's file is no excerpt of {file}");

@@ -132,7 +132,8 @@ fn a_run_that_its_judge_finds_lacking_is_vacuous() {
     folder.expect(&test_of("g-counter", &options, "none"), 0, "no violation");
     let mut trace = folder.json("run.json");
     let call = |time, body| json!({ "time": time, "client": 0, "operation": { "request": body } });
-    let (read, add) = (json!({ "type": "read" }), json!({ "type": "add", "delta": 1 }));
+    let read = json!({ "type": "read" });
+    let add = json!({ "type": "add", "delta": 1 });
     trace["plan"]["calls"] = json!([call(0, read), call(100_000, add)]);
     trace["plan"]["cut"] = json!({ "n0": 3 });
     // The recorded steps of an incomplete run are not compared with the new ones.
@@ -148,7 +149,8 @@ fn a_skip_in_some_runs_is_in_the_first_line_and_is_saved() {
         test_of("unique-ids", &format!("{TINY} --seeds 0..6 {more}"), "refuses-in-some-runs")
     };
     let report: Value = serde_json::from_str(&folder.expect(&test("--json"), 0, "holds")).unwrap();
-    let [evaluated, skipped] = ["evaluated", "skipped"].map(|key| report[key].as_u64().unwrap());
+    let evaluated = report["evaluated"].as_u64().unwrap();
+    let skipped = report["skipped"].as_u64().unwrap();
     assert!(evaluated > 0 && skipped > 0 && evaluated + skipped == 6, "{report}");
     assert_eq!(report["skips"][0]["runs"], skipped);
 

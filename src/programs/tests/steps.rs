@@ -88,7 +88,8 @@ fn a_node_reports_assertions_in_json_lines() {
         let script = format!("{other}; sleep 0.01; {reports}; while read -r step; do {OK}; done");
         with_client(keys, &script).expect("test c.toml --seeds 0", status, text)
     };
-    let (required, never) = ("required-assertions = ['it']", "never reached, or never true");
+    let required = "required-assertions = ['it']";
+    let never = "never reached, or never true";
     for kind in ["always", "sometimes", "reachability"] {
         let listed = assertion(kind, [false, true, false]);
         run("", &listed, 0, &format!("{never}: \"it\""));

@@ -204,7 +204,8 @@ fn punctual_client(outcome_of_final_write: &str) -> String {
 }
 
 fn a_client_that_gives_up_because_of_a_slow_fault_does_not_pass() {
-    let [failing, served] = ["fail", "ok"].map(punctual_client);
+    let failing = punctual_client("fail");
+    let served = punctual_client("ok");
     let gives_up = "gives up before a slow restart or the commands of a fault";
     with_late_undo(15, &served).expect(TEST_OF_LATE_UNDO, 0, "no violation");
     with_late_undo(15, &failing).expect(TEST_OF_LATE_UNDO, 3, gives_up);

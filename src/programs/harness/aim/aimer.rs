@@ -136,7 +136,8 @@ impl State {
 
     /// Records that `choice` strikes `node` at `point`, as a fault that a plan can list.
     fn strike(&mut self, node: usize, point: CrashPoint, choice: Choice) {
-        let (key, Choice { effect, length, others }) = (point.key(), choice);
+        let key = point.key();
+        let Choice { effect, length, others } = choice;
         let deadline = self.deadline(effect.kind(), &key.call).expect("the fault can strike");
         let end = deadline.min(self.now + length);
         let from = self.origin.map(|origin| {
@@ -173,7 +174,8 @@ impl State {
     ) -> Decision {
         let stage = self.stage_of(node, call);
         let point = self.nodes.entry(node).or_default().context.point_of(stage, call);
-        let (key, can_fail) = (point.key(), self.can_fail(call));
+        let key = point.key();
+        let can_fail = self.can_fail(call);
         let choice = if self.scope.spared.iter().any(|pattern| pattern.matches(&key)) {
             self.reached.spared.insert(key.clone());
             None
@@ -188,7 +190,8 @@ impl State {
         state.visits.entry(key).or_default().push(self.now);
         let retried = state.short_write.take_if(|(write, _)| write == call);
         if let Some(Effect::DiskError { error: DiskError::Enospc, .. }) = effect
-            && let Some(strike) = self.strikes.last_mut().filter(|_| self.has_linux_errors)
+            && let Some(strike) = self.strikes.last_mut()
+            && self.has_linux_errors
             && let Some(length) = extent().and_then(|extent| extent.short_length)
         {
             strike.hit.short_write = Some(length);
@@ -232,8 +235,9 @@ impl Aimer {
             return Aimer(None);
         }
         let scope = scope();
+        let is_drawn = aims.source == Source::Drawn;
         Aimer(Some(Rc::new(RefCell::new(State {
-            draw: (aims.source == Source::Drawn).then(|| Draw::new(&scope, &aims.inserted)),
+            draw: if is_drawn { Some(Draw::new(&scope, &aims.inserted)) } else { None },
             scope,
             pending: aims.faults.clone(),
             struck: Vec::new(),
@@ -267,9 +271,15 @@ impl Aimer {
         let shared = self.0.as_ref().filter(|state| state.borrow().scope.nodes.contains(&node))?;
         let State { nodes, draw, .. } = &mut *shared.borrow_mut();
         let own = nodes.entry(node).or_default();
-        (own.starts, own.context, own.recovered) = (own.starts + 1, Context::default(), None);
+        own.starts += 1;
+        own.context = Context::default();
+        own.recovered = None;
         own.short_write = None;
-        draw.iter_mut().filter(|_| own.starts > 1).for_each(|draw| draw.note_restart(node));
+        if let Some(draw) = draw
+            && own.starts > 1
+        {
+            draw.note_restart(node);
+        }
         Some(Rc::new(NodeObserver { state: Rc::clone(shared), node }))
     }
 
@@ -292,7 +302,10 @@ impl Aimer {
 
     /// Prepares for a node's step at the time `now`. Unless the step `is_open`, no fault strikes.
     pub fn begin_step(&self, now: Time, is_open: bool) {
-        self.update(|state| (state.now, state.is_open) = (now, is_open));
+        self.update(|state| {
+            state.now = now;
+            state.is_open = is_open;
+        });
     }
 
     /// The faults that have struck in the last step. Only the last of them can have ended it.

@@ -124,7 +124,8 @@ impl Draw {
         let is_hit = self.random.one_in(RECOVERY_ONE_IN);
         // A recovery may be longer than any start so far.
         let target = self.random.below(self.longest_start + self.longest_start / 4 + 1);
-        self.starts.insert(node, Start { counted: 0, target: is_hit.then_some(target) });
+        let target = if is_hit { Some(target) } else { None };
+        self.starts.insert(node, Start { counted: 0, target });
     }
 
     /// Whether a fault is due at a `visit` in a boot or a recovery. A point that is repeated counts
@@ -181,7 +182,8 @@ impl Draw {
             return None;
         }
         let interval = time::from_seconds(scope.settings.nemesis_interval);
-        let (short, long) = (SHORT_OUTAGE.min(interval), 1 + self.random.below(2 * interval));
+        let short = SHORT_OUTAGE.min(interval);
+        let long = 1 + self.random.below(2 * interval);
         let effect = match visit.kinds[self.random.index(visit.kinds.len())] {
             Nemesis::Crash => Effect::Crash,
             Nemesis::PowerLoss => Effect::PowerLoss,

@@ -47,13 +47,17 @@ pub fn essential(mut frames: Vec<Frame>) -> Vec<Frame> {
 /// The indented lines of `frames`. With a `depth`, consecutive frames of a package are cut to so
 /// many inner ones, and the one that other code has called.
 pub fn lines(frames: &[Frame], depth: Option<usize>) -> Vec<String> {
-    let line = |frame: &Frame| match is_harness(frame) {
-        true => "  in the test harness".to_owned(),
-        false => format!("  {}", excerpt(&frame.to_string(), 300)),
+    let line = |frame: &Frame| {
+        if is_harness(frame) {
+            "  in the test harness".to_owned()
+        } else {
+            format!("  {}", excerpt(&frame.to_string(), 300))
+        }
     };
     let Some(depth) = depth else { return frames.iter().map(line).collect() };
     let groups = Vec::from_iter(frames.chunk_by(|inner, outer| inner.owner == outer.owner));
-    let (mut lines, has_executor) = (Vec::new(), above_executor(frames).len() < frames.len());
+    let mut lines = Vec::new();
+    let has_executor = above_executor(frames).len() < frames.len();
     for (index, group) in groups.iter().enumerate() {
         let is_last = index + 1 == groups.len();
         let (inner, whose) = match &group[0].owner {

@@ -59,7 +59,8 @@ fn package_of(file: &str) -> String {
 
 /// The name of an inlined function without its type arguments, which can fill many lines.
 fn without_arguments(mut function: String) -> String {
-    if let Some(start @ 1..) = function.find('<').filter(|_| function.ends_with('>'))
+    if let Some(start @ 1..) = function.find('<')
+        && function.ends_with('>')
         && !function[..start].contains("::")
     {
         function.truncate(start);
@@ -88,7 +89,8 @@ fn owner(object: &str, function: &str, source: Option<&Source>) -> Owner {
 
 impl Frame {
     pub fn new(stack::Frame { object, offset, function, file, line }: stack::Frame) -> Frame {
-        let (function, source) = (function.map(without_arguments), file.as_deref().map(Source::of));
+        let function = function.map(without_arguments);
+        let source = file.as_deref().map(Source::of);
         let name = function.as_deref().unwrap_or_default();
         let owner = owner(object.as_deref().unwrap_or("generated code"), name, source.as_ref());
         let place = match (source, object) {

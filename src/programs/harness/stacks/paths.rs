@@ -23,9 +23,14 @@ impl Source {
             let (_, rest) = text.split_once(marker)?;
             rest.splitn(folders + 1, '/').nth(folders).map(str::to_owned)
         };
-        let standard = (after("/rustc/", 2).filter(|_| path.starts_with("/rustc")))
-            .or_else(|| after("/rust/deps/", 0).filter(|_| path.starts_with("/rust")))
-            .or_else(|| after("/rustlib/src/rust/library/", 0));
+        let standard = if path.starts_with("/rustc") {
+            after("/rustc/", 2)
+        } else if path.starts_with("/rust") {
+            after("/rust/deps/", 0)
+        } else {
+            None
+        };
+        let standard = standard.or_else(|| after("/rustlib/src/rust/library/", 0));
         let dependency = (after("/registry/src/index.", 1))
             .or_else(|| after("cargo/registry/src/", 1))
             .or_else(|| after("/git/checkouts/", 2))

@@ -5,7 +5,8 @@ use super::{Stack, Stacks, stack};
 const REGISTRY: &str = "/users/a/.cargo/registry/src/index.crates.io-1949cf8c6b5b557f";
 
 fn frame(function: &str, file: Option<&str>) -> stack::Frame {
-    let (object, function) = (Some("bank".to_owned()), Some(function.to_owned()));
+    let object = Some("bank".to_owned());
+    let function = Some(function.to_owned());
     stack::Frame { object, offset: 16, function, file: file.map(Into::into), line: Some(7) }
 }
 

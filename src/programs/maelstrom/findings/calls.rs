@@ -58,7 +58,10 @@ impl Calls<'_> {
     /// The field `field` of the response to `call`; `null` if it is missing or the call has not
     /// succeeded.
     pub fn result(&self, call: &Call, field: &str) -> Value {
-        let response = self.run.response(call).filter(|_| call.outcome() == Outcome::Ok);
+        if call.outcome() != Outcome::Ok {
+            return Value::Null;
+        }
+        let response = self.run.response(call);
         response.and_then(|response| response.fields().get(field)).unwrap_or_default()
     }
 

@@ -27,7 +27,8 @@ pub fn findings(calls: &Calls<'_>) -> Vec<Finding> {
 
 fn out_of_bounds(calls: &Calls<'_>, read: &Call, only_grows: bool) -> Option<Finding> {
     let sum = sum(calls, read)?;
-    let (mut least, mut most) = (0, 0);
+    let mut least = 0;
+    let mut most = 0;
     for call in calls.visible_to(read) {
         least += delta(call).min(0);
         most += delta(call).max(0);
@@ -45,14 +46,19 @@ fn out_of_bounds(calls: &Calls<'_>, read: &Call, only_grows: bool) -> Option<Fin
 }
 
 fn wrong_in_end(calls: &Calls<'_>, read: &Call, only_grows: bool) -> Option<Finding> {
-    let returned = sum(calls, read).filter(|_| calls.is_final(read))?;
+    if !calls.is_final(read) {
+        return None;
+    }
+    let returned = sum(calls, read)?;
     let acknowledged: i128 = calls.successful("add").into_iter().map(delta).sum();
     let finals = calls.final_reads();
     let is_low = |read: &&Call| sum(calls, read) < Some(acknowledged);
-    let headline = match only_grows && is_low(&read) {
-        true if finals.iter().all(is_low) => "An add was lost",
-        true => "An add is missing from the final reads of some nodes",
-        false => WRONG_SUM,
+    let headline = if !only_grows || !is_low(&read) {
+        WRONG_SUM
+    } else if finals.iter().all(is_low) {
+        "An add was lost"
+    } else {
+        "An add is missing from the final reads of some nodes"
     };
     let is_open = |call: &&Call| call.outcome() == Outcome::Unknown && delta(call) != 0;
     let rest = match calls.run.workload_calls().iter().filter(is_open).count() {

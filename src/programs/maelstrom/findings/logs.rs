@@ -43,8 +43,8 @@ impl Display for Record<'_> {
 fn records<'a>(calls: &Calls<'_>, of: &[&'a Call]) -> Vec<Record<'a>> {
     let mut records = Vec::new();
     for &call in of {
-        if let (Some(key), Some(offset)) =
-            (call.request["key"].as_str(), calls.result(call, "offset").as_i64())
+        if let Some(key) = call.request["key"].as_str()
+            && let Some(offset) = calls.result(call, "offset").as_i64()
         {
             let message = call.request["msg"].clone();
             records.push(Record { key: key.to_owned(), offset, message, call });
@@ -91,24 +91,25 @@ fn invented(calls: &Calls<'_>, cited: &[Record<'_>]) -> Option<Finding> {
 }
 
 fn shared_offset(calls: &Calls<'_>, one: &Record<'_>, other: &Record<'_>) -> Option<Finding> {
-    (one.offset == other.offset && one.message != other.message).then(|| {
-        let Record { key, offset, .. } = one;
-        let [first, second] = [one, other].map(|record| {
-            format!("{} in {}", value(&record.message.to_string()), record.source(calls))
-        });
-        let sentence =
-            format!("Offset {offset} of key {key:?} has two messages: {first}, and {second}.");
-        Finding::new("Two messages got the same offset", sentence)
-    })
+    if one.offset != other.offset || one.message == other.message {
+        return None;
+    }
+    let Record { key, offset, .. } = one;
+    let first = format!("{} in {}", value(&one.message.to_string()), one.source(calls));
+    let second = format!("{} in {}", value(&other.message.to_string()), other.source(calls));
+    let sentence =
+        format!("Offset {offset} of key {key:?} has two messages: {first}, and {second}.");
+    Some(Finding::new("Two messages got the same offset", sentence))
 }
 
 fn two_offsets(calls: &Calls<'_>, one: &Record<'_>, other: &Record<'_>) -> Option<Finding> {
-    (one.offset != other.offset && one.message == other.message).then(|| {
-        let [first, second] =
-            [one, other].map(|record| format!("{} in {}", record.offset, record.source(calls)));
-        let sentence = format!("The {one} has two offsets: {first}, and {second}.");
-        Finding::new("One message got two offsets", sentence)
-    })
+    if one.offset == other.offset || one.message != other.message {
+        return None;
+    }
+    let first = format!("{} in {}", one.offset, one.source(calls));
+    let second = format!("{} in {}", other.offset, other.source(calls));
+    let sentence = format!("The {one} has two offsets: {first}, and {second}.");
+    Some(Finding::new("One message got two offsets", sentence))
 }
 
 fn lost(calls: &Calls<'_>, cited: &[Record<'_>]) -> Option<Finding> {
@@ -127,15 +128,16 @@ fn lost(calls: &Calls<'_>, cited: &[Record<'_>]) -> Option<Finding> {
 fn send_goes_back(calls: &Calls<'_>, one: &Record<'_>, next: &Record<'_>) -> Option<Finding> {
     let are_sends = !one.is_polled() && !next.is_polled();
     let follows = one.call.process == next.call.process && precedes(one.call, next.call);
-    (are_sends && follows && next.offset < one.offset).then(|| {
-        let sentence = format!(
-            "The {next} gets offset {} at {}, but its client had got offset {} before.",
-            next.offset,
-            calls.place(next.call),
-            one.offset
-        );
-        Finding::new("A later send got a lower offset", sentence)
-    })
+    if !are_sends || !follows || next.offset >= one.offset {
+        return None;
+    }
+    let sentence = format!(
+        "The {next} gets offset {} at {}, but its client had got offset {} before.",
+        next.offset,
+        calls.place(next.call),
+        one.offset
+    );
+    Some(Finding::new("A later send got a lower offset", sentence))
 }
 
 /// The finding if the polled record `cited[index]` goes back in its log or skips a message. The

@@ -28,7 +28,8 @@ pub fn finding(calls: &Calls<'_>) -> Option<Finding> {
 }
 
 fn of_call(calls: &Calls<'_>, call: &Call) -> Option<Finding> {
-    let (kind, key) = (kind(&call.request), &call.request["key"]);
+    let kind = kind(&call.request);
+    let key = &call.request["key"];
     let (seen, verb, [invented, stale]) = match kind {
         "read" => (calls.result(call, "value"), "returns", OF_READ),
         "cas" => (call.request["from"].clone(), "succeeds from", OF_CAS),
@@ -54,7 +55,8 @@ fn of_call(calls: &Calls<'_>, call: &Call) -> Option<Finding> {
     });
     let write = writes.iter().find(|write| calls.cited.contains(write)).or(writes.last())?;
     let change = if seen.is_null() { "written" } else { "replaced that value by" };
-    let (name, place) = (write.name(), calls.place(write));
+    let name = write.name();
+    let place = calls.place(write);
     let sentence =
         format!("{description}, but {name} had {change} {} at {place}.", written(write)?);
     Some(Finding::new(stale, sentence))

@@ -82,11 +82,13 @@ fn invented(calls: &Calls<'_>, set: &Set, read: &Call) -> Option<Finding> {
     let Set { noun, add, participle, .. } = set;
     let element = returned.first()?;
     let mut earlier = calls.run.calls.iter().take_while(|call| call.invoked <= read.last_step());
-    let why = match earlier.any(|call| set.added(call).as_ref() == Some(element)) {
-        true => format!("whose {add} had failed"),
-        false => format!("which nobody had {participle}"),
+    let why = if earlier.any(|call| set.added(call).as_ref() == Some(element)) {
+        format!("whose {add} had failed")
+    } else {
+        format!("which nobody had {participle}")
     };
-    let (place, element) = (calls.place(read), value(element));
+    let place = calls.place(read);
+    let element = value(element);
     let sentence = format!("A read at {place} returns the {noun} {element}, {why}.");
     Some(Finding::new(set.invented, sentence))
 }
@@ -137,7 +139,8 @@ fn missing(calls: &Calls<'_>, set: &Set) -> Option<Finding> {
             format!("the final reads at {nodes} lack")
         }
     };
-    let (noun, place) = (set.noun, calls.place(witness));
+    let noun = set.noun;
+    let place = calls.place(witness);
     let sentence = format!("The {noun} {} is {verb} at {place}, but {lack} it.", value(element));
     let mut finding = Finding::new(if is_lost(&shown) { set.lost } else { set.missed }, sentence);
     if all.len() > 1 {

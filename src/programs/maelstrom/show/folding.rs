@@ -118,7 +118,8 @@ impl Shown {
 
     /// Whether `text` spells one of the shown messages, in any notation.
     fn has(&self, text: &str) -> bool {
-        let (mut has_type, mut is_id) = (false, false);
+        let mut has_type = false;
+        let mut is_id = false;
         for word in words(text) {
             // The number in the envelope is not recorded.
             let is_known = is_id && word.parse::<u64>().is_ok()
@@ -164,7 +165,8 @@ pub fn own_lines(run: &Run, index: usize) -> Vec<&str> {
         return lines;
     }
     let shown = Shown::around(run, index);
-    let (mut own, mut rest) = (Vec::new(), &lines[..]);
+    let mut own = Vec::new();
+    let mut rest = &lines[..];
     while !rest.is_empty() {
         let entry;
         (entry, rest) = rest.split_at(entry_length(rest));

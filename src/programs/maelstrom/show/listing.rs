@@ -150,14 +150,20 @@ pub fn switches_of_steps(run: &Run, is_full: bool) -> Vec<Vec<String>> {
     let of_step = |step: &Step| {
         let hidden = if is_full { 0 } else { step.switches.len().saturating_sub(2 * STACKS_MAX) };
         let mut lines = Vec::new();
-        lines.extend((hidden > 0).then(|| format!("… {}", counted(hidden, "earlier line"))));
+        if hidden > 0 {
+            lines.push(format!("… {}", counted(hidden, "earlier line")));
+        }
         for (position, switch) in step.switches.iter().enumerate() {
             let is_preemption = matches!(switch, Switch::Preempted { .. });
-            let (index, stack) = is_preemption.then(|| stacks.next()).flatten().unwrap_or_default();
+            let numbered = if is_preemption { stacks.next() } else { None };
+            let (index, stack) = numbered.unwrap_or_default();
             if position >= hidden {
                 lines.push(switches::line(switch, stack));
-                let shown = stack.filter(|_| is_full || index + STACKS_MAX >= count);
-                lines.extend(shown.iter().flat_map(|stack| stack.lines(is_full)));
+                if let Some(stack) = stack
+                    && (is_full || index + STACKS_MAX >= count)
+                {
+                    lines.extend(stack.lines(is_full));
+                }
             }
         }
         lines
@@ -177,7 +183,8 @@ pub fn folded(lines: usize) -> String {
 /// The indexes of the steps in which a timer sends nothing, and logs what its node's last such step
 /// has logged, apart from numbers.
 fn idle_steps(run: &Run) -> BTreeSet<usize> {
-    let (mut last_logs, mut idle) = (SmallMap::new(), BTreeSet::new());
+    let mut last_logs = SmallMap::new();
+    let mut idle = BTreeSet::new();
     for (index, step) in run.steps.iter().enumerate() {
         if step.event == Event::Timer && step.sent.is_empty() && index + 1 < run.steps.len() {
             let log = step.stderr.replace(char::is_numeric, "");
@@ -199,8 +206,11 @@ fn main_steps(run: &Run, violation: Option<&Violation>, selected: &[usize]) -> B
         matches!(run.steps[**index].event, Event::FaultBegins(_) | Event::FaultEnds(_))
     };
     let cited = violation.iter().flat_map(|it| &it.calls).map(|call| &run.calls[*call]);
-    let calls = cited.chain(run.calls.iter().filter(|_| run.calls.len() <= CALLS_MAX));
-    let of_calls = calls.flat_map(|call| [call.invoked, call.last_step()]);
+    let mut calls = Vec::from_iter(cited);
+    if run.calls.len() <= CALLS_MAX {
+        calls.extend(&run.calls);
+    }
+    let of_calls = calls.iter().flat_map(|call| [call.invoked, call.last_step()]);
     by_insertion(last.chain(selected.iter().filter(is_fault)).copied().chain(of_calls))
 }
 
@@ -219,8 +229,10 @@ pub fn steps(
         numbers.contains(&(index + 1)) && !is_elsewhere
     }));
     let is_cut = selection.from.is_none() && selected.len() > limit(STEPS_MAX);
-    let main = is_cut.then(|| main_steps(run, violation, &selected));
-    let (mut lines, mut omitted, mut routine) = (Vec::new(), 0, 0);
+    let main = if is_cut { Some(main_steps(run, violation, &selected)) } else { None };
+    let mut lines = Vec::new();
+    let mut omitted = 0;
+    let mut routine = 0;
     let switches = switches_of_steps(run, selection.full);
     for index in selected {
         let step = &run.steps[index];
@@ -235,9 +247,10 @@ pub fn steps(
         let seconds = time::in_seconds(step.time);
         lines.push(format!("{:>4} {seconds:>8.3} s  {}", index + 1, sentence(run, step)));
         let most = limit(if index + 1 == run.steps.len() { LINES_OF_LAST_STEP } else { LINES_MAX });
-        let logged = match selection.full {
-            true => step.stderr.lines().collect(),
-            false => folding::own_lines(run, index),
+        let logged = if selection.full {
+            step.stderr.lines().collect()
+        } else {
+            folding::own_lines(run, index)
         };
         routine += step.stderr.lines().count() - logged.len();
         lines.extend(switches[index].iter().map(|line| format!("{:19}{line}", "")));

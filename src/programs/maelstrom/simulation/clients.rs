@@ -156,7 +156,9 @@ impl Simulation<'_> {
             if let Some(commit) = caller.consumer.observe(request, &fields) {
                 caller.backlog.push_front(Operation::Request(commit));
             }
-            if let (Some(key), Some(offset)) = (request["key"].as_str(), fields.get("offset")) {
+            if let Some(key) = request["key"].as_str()
+                && let Some(offset) = fields.get("offset")
+            {
                 let end = self.log_ends.entry(key.to_owned()).or_insert(offset);
                 *end = offset.max(*end);
             }

@@ -118,7 +118,8 @@ impl Simulation<'_> {
     }
 
     pub(super) fn send_topology(&mut self, node: usize) -> Progress {
-        let (nodes, name) = (self.plan.extra.nodes, |one| self.run.names.of_node(one));
+        let nodes = self.plan.extra.nodes;
+        let name = |one| self.run.names.of_node(one);
         let topology: BTreeMap<_, _> = by_insertion((0..nodes).map(|one| {
             let neighbours = self.settings.topology.neighbours(nodes, one).map(name);
             (name(one), Vec::from_iter(neighbours))
@@ -173,11 +174,13 @@ impl Simulation<'_> {
 
     pub(super) fn time_out_setup(&self, node: usize) -> Progress {
         let Status::Starting(setup) = self.nodes[node].status else { return Ok(()) };
-        let (at, name) = (Some(Address::Node(node)), setup.name());
+        let at = Some(Address::Node(node));
+        let name = setup.name();
         let mut steps = self.run.steps.iter();
         let asked = steps
             .rposition(|step| step.at == at && matches!(step.event, Event::Boot | Event::Topology));
-        let (step, seconds) = (asked.unwrap_or(0) + 1, SETUP_TIMEOUT / SECOND);
+        let step = asked.unwrap_or(0) + 1;
+        let seconds = SETUP_TIMEOUT / SECOND;
         let who = self.run.names.of_node(node);
         let what =
             format!("in step {step}, {who} gets `{name}`, and does not answer within {seconds} s");

@@ -41,9 +41,10 @@ impl Simulation<'_> {
         let step = self.current_step();
         self.recorded_bytes += output.stderr.len();
         let log = &mut self.run.steps[step].stderr;
-        match self.behaviours.strips_colours {
-            true => self.nodes[node].colours.append(&output.stderr, log),
-            false => *log += &output.stderr,
+        if self.behaviours.strips_colours {
+            self.nodes[node].colours.append(&output.stderr, log);
+        } else {
+            *log += &output.stderr;
         }
         self.run.steps[step].switches.append(&mut output.switches);
         let first_sent = self.run.steps[step].sent.len();

@@ -42,7 +42,10 @@ impl Simulation<'_> {
 
     fn window_of(&self, node: usize) -> Option<Time> {
         let is_possible = self.nodes[node].is_ready() && self.host.is_supervised();
-        self.plan.extra.interleaving.as_ref().filter(|_| is_possible).map(|it| it.window)
+        if !is_possible {
+            return None;
+        }
+        self.plan.extra.interleaving.as_ref().map(|it| it.window)
     }
 
     /// Runs the node for which the current step has queued an input, or lets it wait for another.

@@ -27,7 +27,8 @@ fn have_same_type(one: &Call, other: &Call) -> bool {
 
 impl Simulation<'_> {
     pub(super) fn await_answer(&mut self, node: usize, call: usize) {
-        let (calls, unanswered) = (&self.run.calls, &mut self.nodes[node].unanswered);
+        let calls = &self.run.calls;
+        let unanswered = &mut self.nodes[node].unanswered;
         if !unanswered.iter().any(|other| have_same_type(&calls[*other], &calls[call])) {
             unanswered.push(call);
         }

@@ -35,10 +35,11 @@ impl Consumer {
             let position = |key: &str| (key.to_owned(), *self.positions.get(key).unwrap_or(&0));
             self.positions = by_insertion(keys.iter().filter_map(Value::as_str).map(position));
         }
+        if request["type"] != "poll" {
+            return None;
+        }
         let mut highest = Offsets::new();
-        for (key, records) in
-            response.get::<Polled>("msgs").filter(|_| request["type"] == "poll")?
-        {
+        for (key, records) in response.get::<Polled>("msgs")? {
             if let Some(offset) = records.iter().flatten().map(|(offset, _)| *offset).max() {
                 let position = self.positions.entry(key.clone()).or_default();
                 *position = offset.saturating_add(1).max(*position);
