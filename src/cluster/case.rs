@@ -21,7 +21,8 @@ impl Case {
     }
 
     pub fn end(self, failure: Option<String>) {
-        let (name, seconds) = (self.name, self.began.elapsed().as_secs_f64());
+        let name = self.name;
+        let seconds = self.began.elapsed().as_secs_f64();
         junit::end(self.id, &TestCase { name, failure, seconds });
     }
 

@@ -50,7 +50,9 @@ fn in_one_step<T: Termination>(node: Node, main: impl FnOnce() -> T) -> ExitCode
     let mut client = BlockingClient::<Steps>::new(node);
     let step = client.next();
     let status = main().report();
-    if let Some(step) = step.filter(|_| status == ExitCode::SUCCESS) {
+    if let Some(step) = step
+        && status == ExitCode::SUCCESS
+    {
         step.ok();
         client.for_each(drop);
     }

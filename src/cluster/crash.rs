@@ -281,9 +281,10 @@ impl CrashTest {
         }
         case.end(None);
         // libtest hides the output of a test that passes.
-        match report.caveats.is_empty() && report.uncovered.is_empty() {
-            true => println!("{text}"),
-            false => warn(&text),
+        if report.caveats.is_empty() && report.uncovered.is_empty() {
+            println!("{text}");
+        } else {
+            warn(&text);
         }
     }
 }
@@ -305,7 +306,8 @@ fn requested_state(out: &Path) -> Option<PathBuf> {
     if state.parent().and_then(Path::file_name) == out.file_name() {
         return Some(state);
     }
-    let (state, out) = (state.display(), out.display());
+    let state = state.display();
+    let out = out.display();
     warn(&format!("{RECHECK_VARIABLE}: {state} is not in {out}, so that crash test runs whole"));
     None
 }

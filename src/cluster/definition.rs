@@ -99,7 +99,9 @@ impl Definition {
     }
 
     pub fn add_custom_fault(&mut self, fault: UserFault) {
-        self.settings.nemesis.extend(self.file.fault.is_empty().then_some(Nemesis::Command));
+        if self.file.fault.is_empty() {
+            self.settings.nemesis.push(Nemesis::Command);
+        }
         self.file.fault.push(fault);
     }
 
@@ -115,10 +117,13 @@ impl Definition {
 
     /// Runs the closure of the node `name` in this process.
     pub fn run_node(self, name: &str) -> ! {
-        if let Some(main) = self.before_load.filter(|_| name == BEFORE_LOAD) {
+        if let Some(main) = self.before_load
+            && name == BEFORE_LOAD
+        {
             node::run(Node { names: vec![name.to_owned()], index: 0, port: 0 }, main, false);
         }
-        let (stage, has_servers) = (Stage::current(), !self.servers.is_empty());
+        let stage = Stage::current();
+        let has_servers = !self.servers.is_empty();
         for Group { table, mut closures } in self.servers.into_iter().chain(self.clients) {
             if let Some(index) = table.names.iter().position(|own| own == name)
                 && let Some(main) = closures.remove(&stage)
@@ -156,8 +161,9 @@ impl Definition {
             file.environment.entry(name).or_insert(literal(&value).into());
         }
         let inherited = |name: &str| Some((name.into(), literal(&env::var(name).ok()?).into()));
-        file.environment
-            .extend(INHERITED_IN_REPLAY.into_iter().filter(|_| is_replay).filter_map(inherited));
+        if is_replay {
+            file.environment.extend(INHERITED_IN_REPLAY.into_iter().filter_map(inherited));
+        }
         for (stage, command) in commands_of(&mut file) {
             if let Command::Closure { closure, environment } = command {
                 *closure = node::command(origin)?.iter().map(|word| literal(word)).collect();
@@ -183,7 +189,9 @@ impl Definition {
             return Err("`object` is for outside commands: closures need `history`".to_owned());
         }
         let mut name = origin.name.replace("::", "-");
-        name.extend((origin.position > 0).then(|| format!("-{}", origin.position + 1)));
+        if origin.position > 0 {
+            name += &format!("-{}", origin.position + 1);
+        }
         let file = self.file_in(&origin, replayed.is_some())?;
         let settings = self.whole_settings();
         let cluster = Cluster::defined(package.folder.join(name + ".toml"), &file, &settings)?;
@@ -195,7 +203,8 @@ impl Definition {
             cpu_max: self.limits.cpu_max.saturating_mul(factor),
         };
         let mut test = Test::new(cluster, settings, limits)?;
-        (test.origin, test.invariants) = (Some(origin), self.invariants.clone());
+        test.origin = Some(origin);
+        test.invariants = self.invariants.clone();
         Ok(test)
     }
 }

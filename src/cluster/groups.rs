@@ -27,7 +27,8 @@ pub(crate) struct Group {
 impl Group {
     fn new(names: Vec<String>, program: Program) -> Group {
         let mut group = Group::default();
-        (group.table.names, group.table.command) = (names, group.add(Stage::Main, program));
+        group.table.command = group.add(Stage::Main, program);
+        group.table.names = names;
         group
     }
 

@@ -224,9 +224,10 @@ impl PanicReporter {
     }
 
     fn note(&self, panic: Panic) {
-        match self.may_catch_panics {
-            true => *last_panic() = Some(panic),
-            false => report(&Report::Panic(panic)),
+        if self.may_catch_panics {
+            *last_panic() = Some(panic);
+        } else {
+            report(&Report::Panic(panic));
         }
     }
 }
@@ -249,7 +250,9 @@ pub(crate) fn run(node: Node, main: Main, may_catch_panics: bool) -> ! {
     // The test's own thread may be inside a runtime, and has a small stack.
     let builder = thread::Builder::new().name(node.name().to_owned()).stack_size(STACK_SIZE);
     let ended = builder.spawn(|| main(node)).expect("a node can start a thread").join();
-    if let Some(panic) = last_panic().take().filter(|_| ended.is_err()) {
+    if let Some(panic) = last_panic().take()
+        && ended.is_err()
+    {
         report(&Report::Panic(panic));
     }
     process::exit(if ended.is_ok_and(|status| status == ExitCode::SUCCESS) { 0 } else { 1 })

@@ -100,7 +100,8 @@ impl Object for CasKv {
     const NAME: Option<&'static str> = Some("kv");
 
     fn call(request: &Value) -> KvCall {
-        let (key, value) = (typed(&request["key"]), &request["value"]);
+        let key = typed(&request["key"]);
+        let value = &request["value"];
         match request["f"].as_str() {
             Some("read") => KvCall::Read { key, reply: Reply::with_result() },
             Some("write") => {

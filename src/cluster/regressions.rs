@@ -63,7 +63,8 @@ pub(crate) struct Files {
 
 /// The regression traces of the cluster at `own`. Warns of those that no test replays.
 pub(crate) fn files_of(package: &Package, own: &Origin) -> Result<Files, String> {
-    let (mut files, mut unreached) = (Files::default(), Vec::new());
+    let mut files = Files::default();
+    let mut unreached = Vec::new();
     let folders = package.corpora(&default_corpus());
     for path in folders.iter().flat_map(|folder| regressions::files(folder)) {
         let Some(text) = Test::FORMAT.read(&path) else {

@@ -45,9 +45,10 @@ impl<T: Serialize> Reply<T> {
 
     /// Ends the call as a success, with this result.
     pub fn returns(mut self, result: T) {
-        self.answer = match self.has_result {
-            true => json!({ "type": "ok", "value": result }),
-            false => json!({ "type": "ok" }),
+        self.answer = if self.has_result {
+            json!({ "type": "ok", "value": result })
+        } else {
+            json!({ "type": "ok" })
         };
     }
 

@@ -196,7 +196,8 @@ fn a_seed_has_the_same_run_alone_in_a_range_and_in_another_folder() {
 #[test]
 #[cfg_attr(target_os = "linux", ignore = "slow")]
 fn a_replay_has_all_logs_and_the_variables_for_them() {
-    let (package, fixed) = (Package::new(), "which no longer occurs");
+    let package = Package::new();
+    let fixed = "which no longer occurs";
     let message = package.find_bug(&[]);
     let replay = ("SEEDBED_REPLAY", after(&message, "trace:"));
     let plain = package.find_bug(&[replay]);
@@ -242,7 +243,8 @@ fn a_core_file_has_the_stack_of_a_panic_or_of_an_earlier_time() {
         shell.args(["-c", &format!("{gdb} -nx -batch -ex 'thread apply all backtrace'")]);
         package.run(shell, &[]).1
     };
-    let (at_panic, earlier) = (stacks("c1"), stacks("c1@0.25"));
+    let at_panic = stacks("c1");
+    let earlier = stacks("c1@0.25");
     assert!(at_panic.contains("check_count"), "{at_panic}");
     assert!(!earlier.contains("check_count") && earlier.contains("next_request"), "{earlier}");
 }
@@ -295,7 +297,8 @@ fn a_kept_failure_is_found_again_after_an_edit() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 #[test]
 fn kept_traces_are_read_wherever_cargo_puts_the_test_program() {
-    let (package, elsewhere) = (Package::new(), Package::new());
+    let package = Package::new();
+    let elsewhere = Package::new();
     let kept = package.path("reports/regressions/clusters/kept.json");
     fs::create_dir_all(kept.parent().unwrap()).unwrap();
     let message = package.find_bug(&[]);
@@ -343,7 +346,8 @@ fn a_kept_race_is_found_although_its_function_is_gone() {
     let mut file: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
     for preemption in file["trace"]["plan"]["preemptions"].as_array_mut().unwrap() {
         if let Some(site) = preemption.get_mut("site").filter(|site| site.is_object()) {
-            (site["offset"], site["function"]) = (8.into(), "inlined".into());
+            site["offset"] = 8.into();
+            site["function"] = "inlined".into();
         }
     }
     fs::write(&path, file.to_string()).unwrap();
