@@ -138,8 +138,8 @@ pub struct Suite {
 }
 
 impl Suite {
-    /// The index of the case that replays a trace of the test `id`: that test, or else the only one with
-    /// the name of its function. That may have moved into another module or test binary.
+    /// The index of the case that replays a trace of the test `id`: that test, or else the only one
+    /// with the name of its function. That may have moved into another module or test binary.
     pub fn owner(&self, id: &Id) -> Option<usize> {
         let cases = &self.cases;
         if let Some(own) = cases.iter().position(|case| case.id == *id) {

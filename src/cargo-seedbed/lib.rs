@@ -55,8 +55,8 @@ pub fn stress_command() -> Command {
         .display_order(2)
 }
 
-/// Does the work of a process that this package has started as its helper, if this is one. A program
-/// with the subcommand `stress` must call this first.
+/// Does the work of a process that this package has started as its helper, if this is one. A
+/// program with the subcommand `stress` must call this first.
 #[doc(hidden)]
 pub fn run_helper() -> Option<ExitCode> {
     if std::env::args_os().nth(1).is_some_and(|word| word == cargo::RUNNER) {

@@ -44,7 +44,8 @@ fn extent(Outcome { tally, replays, .. }: &Outcome) -> String {
 }
 
 fn headline(outcome: &Outcome) -> String {
-    let (seconds, status) = (outcome.time.as_secs_f64(), outcome.status);
+    let seconds = outcome.time.as_secs_f64();
+    let status = outcome.status;
     let omission = outcome.native.omission.map(|it| format!("; {it}")).unwrap_or_default();
     heading(
         status.label(),
@@ -67,7 +68,8 @@ fn counts(outcomes: &[Outcome]) -> BTreeMap<Status, usize> {
 /// The last lines of a report: the counts, and again each test that has not passed.
 pub fn summary(outcomes: &[Outcome], time: Duration) -> Vec<String> {
     let counts = counts(outcomes).into_iter().map(|(it, count)| format!("{count} {}", it.words()));
-    let (tests, counts) = (counted(outcomes.len(), "test"), Vec::from_iter(counts).join(", "));
+    let tests = counted(outcomes.len(), "test");
+    let counts = Vec::from_iter(counts).join(", ");
     let text = format!("[{:7.2}s] {tests}: {counts}", time.as_secs_f64());
     let failed = outcomes.iter().filter(|it| it.status > Status::Interrupted && outcomes.len() > 1);
     [heading("Summary", overall(outcomes), &text)].into_iter().chain(failed.map(headline)).collect()

@@ -117,7 +117,8 @@ impl Suite {
         )
     }
 
-    /// Keeps only the test of the `given` trace, or those of the shard, and returns the traces of each.
+    /// Keeps only the test of the `given` trace, or those of the shard, and returns the traces of
+    /// each.
     fn select(
         &mut self,
         given: Option<Kept>,

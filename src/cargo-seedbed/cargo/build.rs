@@ -164,7 +164,11 @@ pub fn invocations(line: &CommandLine) -> Result<Vec<Invocation>, String> {
     let runner = format!("{program} {RUNNER}");
     let ask = |setting: Option<&str>| {
         let mut cargo = cargo();
-        cargo.arg("test").args((!selects_targets(line)).then_some("--tests")).args(&line.of_cargo);
+        cargo.arg("test");
+        if !selects_targets(line) {
+            cargo.arg("--tests");
+        }
+        cargo.args(&line.of_cargo);
         if let Some(value) = setting {
             cargo.args(triples().map(|triple| format!("--config=target.{triple}.runner={value}")));
         }

@@ -100,7 +100,7 @@ impl<'a> Lister<'a> {
         if listed.is_empty() {
             // The process may have exited before libtest, or may have another test runner.
             let is_empty = self.output_of_libtest(&["--list"])?.contains("0 tests, 0 benchmarks");
-            return Ok(is_empty.then(Vec::new));
+            return Ok(if is_empty { Some(Vec::new()) } else { None });
         }
         Ok(Some(tests_of(&listed, &names(&["--ignored"])?)))
     }

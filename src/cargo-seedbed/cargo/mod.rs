@@ -117,8 +117,8 @@ pub fn find(
     }
 }
 
-/// Builds the tests of a `command` that begins with `cargo test`, and returns the one that replays a
-/// trace of the test `id`.
+/// Builds the tests of a `command` that begins with `cargo test`, and returns the one that replays
+/// a trace of the test `id`.
 pub fn case_named(id: &Id, command: &[String], limits: Limits) -> Result<Case, String> {
     let line = CommandLine::split(command, COMMAND.len(), Options::augment_for_cargo);
     let mut suite = find(&build(&line)?, &line, &Options { limits, ..Options::default() })?.suite;

@@ -43,8 +43,12 @@ pub struct Selection {
 /// The one `test` of `binary`.
 fn case_of(binary: &Case, test: Test) -> Case {
     let mut words = vec!["--exact", &test.name, "--nocapture"];
-    words.extend((binary.harness == Harness::Libtest).then_some("--test-threads=1"));
-    words.extend(test.is_ignored.then_some("--ignored"));
+    if binary.harness == Harness::Libtest {
+        words.push("--test-threads=1");
+    }
+    if test.is_ignored {
+        words.push("--ignored");
+    }
     let mut case = binary.with_arguments(words.into_iter().map(str::to_owned).collect());
     case.id.name = Some(test.name);
     case

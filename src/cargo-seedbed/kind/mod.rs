@@ -1,5 +1,5 @@
-//! An existing test as a kind of test of the harness: how it runs, and how its traces are stored and
-//! shown.
+//! An existing test as a kind of test of the harness: how it runs, and how its traces are stored
+//! and shown.
 
 mod show;
 mod store;

@@ -150,7 +150,7 @@ impl Native {
             return Ok(());
         }
         let writes_files = conditions.writes_files || !self.changes.is_empty();
-        let _files = writes_files.then(host_files::write);
+        let _files = if writes_files { Some(host_files::write()) } else { None };
         let begin = Instant::now();
         let _turn = turn();
         let before = Snapshot::of(case);

@@ -27,12 +27,13 @@ impl Stamp {
     fn of(file: &Metadata) -> Stamp {
         let changed = (file.ctime(), file.ctime_nsec());
         let is_of_entry = file.is_dir() && changed == (file.mtime(), file.mtime_nsec());
+        let contents = (file.size(), file.mtime(), file.mtime_nsec());
         Stamp {
             identity: (file.dev(), file.ino()),
             mode: file.mode(),
             owner: (file.uid(), file.gid()),
-            contents: (!file.is_dir()).then(|| (file.size(), file.mtime(), file.mtime_nsec())),
-            changed: (!is_of_entry).then_some(changed),
+            contents: if file.is_dir() { None } else { Some(contents) },
+            changed: if is_of_entry { None } else { Some(changed) },
         }
     }
 

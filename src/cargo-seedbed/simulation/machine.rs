@@ -96,18 +96,16 @@ fn stop_at(failure: &Failure) -> Option<Stop> {
 
 impl<'a> Machine<'a> {
     pub fn new(case: &'a Case, limits: Limits) -> Machine<'a> {
-        let (date, passing, computations, coverage, takes_stacks, core_files) = Default::default();
-        let processors = SEVERAL_PROCESSORS;
         Machine {
             case,
             limits,
-            processors,
-            date,
-            passing,
-            computations,
-            coverage,
-            takes_stacks,
-            core_files,
+            processors: SEVERAL_PROCESSORS,
+            date: 0,
+            passing: None,
+            computations: &[],
+            coverage: None,
+            takes_stacks: false,
+            core_files: None,
         }
     }
 
@@ -150,7 +148,7 @@ impl<'a> Machine<'a> {
         set_mode(root, 0o711).and_then(|()| set_mode(&memory, 0o1777))?;
         // The mount would hide a checkout that is in memory.
         let is_free = !folders.iter().any(|folder| folder.starts_with(SHARED_MEMORY));
-        let mounts = Vec::from_iter(is_free.then(|| Mount::new(SHARED_MEMORY, memory)));
+        let mounts = if is_free { vec![Mount::new(SHARED_MEMORY, memory)] } else { Vec::new() };
         Namespace::new("localhost", mounts).with_overlays(root, &folders)
     }
 
@@ -163,7 +161,8 @@ impl<'a> Machine<'a> {
         launch.seed = plan.seed;
         launch.rules = plan.extra.behaviours().supervisor;
         launch.processors = self.processors;
-        (launch.memory_max, launch.cpu_max) = (self.limits.memory, self.limits.cpu_limit);
+        launch.memory_max = self.limits.memory;
+        launch.cpu_max = self.limits.cpu_limit;
         // Some generators of random numbers are seeded from a clock.
         let time_of_day = Random::new(plan.seed, "clock").below(DAY * NANOSECONDS).cast_signed();
         let boot = Boot { time: -time_of_day - (DAY * NANOSECONDS).cast_signed(), id: 0 };
@@ -232,7 +231,9 @@ impl<'a> Machine<'a> {
             Some(failure) => stop_at(failure),
             None => Some(self.stop_at_hang(&run)),
         };
-        if let (Some(Stop::Violated(_)), Some(file)) = (&stop, outside.leftovers.first()) {
+        if let Some(Stop::Violated(_)) = &stop
+            && let Some(file) = outside.leftovers.first()
+        {
             stop = Some(Stop::Incomplete(format!(
                 "it fails, but has read {}, which an earlier run has left",
                 file.display()

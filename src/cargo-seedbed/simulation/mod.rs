@@ -131,7 +131,8 @@ impl Simulation {
         self.stages.finished(STAGES - 1).any(|covered| covered.is_partial)
     }
 
-    /// The plans of the coverage runs that the seeds up to `last` have needed, and that have failed.
+    /// The plans of the coverage runs that the seeds up to `last` have needed, and that have
+    /// failed.
     pub fn failing_coverage_plans(&self, last: u64) -> impl Iterator<Item = &Plan> {
         self.stages.finished(stages::of_seed(last)).flat_map(|covered| &covered.failing)
     }

@@ -59,7 +59,8 @@ fn under_nextest(project: &Project, configuration: Configuration) -> (Results, N
     let document = roxmltree::Document::parse(&text).unwrap();
     let mut names = Names::new();
     for case in document.descendants().filter(|node| node.has_tag_name("testcase")) {
-        let [binary, name] = ["classname", "name"].map(|it| case.attribute(it).unwrap().to_owned());
+        let binary = case.attribute("classname").unwrap().to_owned();
+        let name = case.attribute("name").unwrap().to_owned();
         let has_failed = case.children().any(|node| node.has_tag_name("failure"));
         results.verdicts.insert(name.clone(), !has_failed);
         names.insert((binary, name));

@@ -45,7 +45,8 @@ pub fn an_interrupt_reports_the_results_so_far() {
     let line = "exec cargo-seedbed test --for 1h --test-threads 1 -- plain_sum world_of_sockets";
     let mut child =
         project.shell(line).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let (mut stdout, mut text) = (BufReader::new(child.stdout.take().unwrap()), String::new());
+    let mut stdout = BufReader::new(child.stdout.take().unwrap());
+    let mut text = String::new();
     while !text.contains("PASS") {
         assert!(stdout.read_line(&mut text).unwrap() > 0, "{text}");
     }

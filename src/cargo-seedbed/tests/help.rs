@@ -12,7 +12,8 @@ pub fn each_help_has_examples_and_short_options_in_groups() {
         let help = ended.expect(0, &["docs/flaky-tests.md"]).stdout;
         let examples = help.split("\n\n").nth(1).unwrap_or_default();
         assert!(examples.starts_with(&format!("Examples:\n  {command} ")), "{help}");
-        let (mut heading, mut lines) = ("", 0);
+        let mut heading = "";
+        let mut lines = 0;
         for line in help.lines() {
             if !line.starts_with(' ') {
                 heading = line;

@@ -25,9 +25,10 @@ fn trial((name, test): (&str, fn()), is_slow: bool) -> Trial {
         test();
         Ok(())
     });
-    match seedbed_supervisor::IS_SUPPORTED {
-        true => trial.with_ignored_flag(is_slow),
-        false => trial.with_ignored_flag(true).with_kind("needs Linux"),
+    if seedbed_supervisor::IS_SUPPORTED {
+        trial.with_ignored_flag(is_slow)
+    } else {
+        trial.with_ignored_flag(true).with_kind("needs Linux")
     }
 }
 

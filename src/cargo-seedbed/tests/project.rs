@@ -84,7 +84,8 @@ impl Project {
 
     #[track_caller]
     pub fn ended(&self, Output { status, stdout, stderr }: Output) -> Ended {
-        let [stdout, stderr] = [stdout, stderr].map(|it| String::from_utf8(it).unwrap());
+        let stdout = String::from_utf8(stdout).unwrap();
+        let stderr = String::from_utf8(stderr).unwrap();
         assert_eq!(self.path("../temporary").read_dir().unwrap().count(), 0, "{stdout}{stderr}");
         Ended { status: status.code(), stdout, stderr }
     }
