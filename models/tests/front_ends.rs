@@ -78,22 +78,20 @@ fn file_of_store(variant: &str) -> String {
     )
 }
 
-/// Two threads increment a counter, unless the variant is `sequential`.
+/// Two threads increment a counter, unless the variant `exits` before that.
 fn count_twice(variant: &str) {
     let counter = AtomicU32::new(0);
     let increment = || match variant {
         "racy" => counter.store(counter.load(SeqCst) + 1, SeqCst),
         _ => _ = counter.fetch_add(1, SeqCst),
     };
-    if variant == "sequential" {
-        increment();
-        increment();
-    } else {
-        thread::scope(|scope| {
-            scope.spawn(increment);
-            scope.spawn(increment);
-        });
+    if variant == "exits" {
+        std::process::exit(0);
     }
+    thread::scope(|scope| {
+        scope.spawn(increment);
+        scope.spawn(increment);
+    });
     assert_eq!(counter.into_inner(), 2);
 }
 
@@ -173,7 +171,6 @@ fn missing_evidence_is_vacuous_in_a_file_and_in_a_test() {
     for (variant, seeds, status, text) in [
         ("", "0..3", 0, "no violation"),
         ("idle-fault", "0..3", 3, "the fault `second` never takes effect"),
-        ("idle-fault", "1", 3, "vacuous after 1 run"),
     ] {
         package
             .run(variant, &format!("\"$SEEDBED\" test store.toml --seeds {seeds}"))
@@ -226,7 +223,8 @@ fn a_race_has_the_same_verdicts_in_a_test_and_under_stress() {
     in_cluster("racy", "").expect(1, "in the regression trace");
     stress("", "--seeds 0..10").expect(0, "1 trace");
     in_cluster("", "").expect(0, "replayed: 1 regression trace");
-    stress("sequential", "--seeds 0..10").expect(3, "so it tests nothing");
+    stress("exits", "--seeds 0..2").expect(3, "so it tests nothing");
+    in_cluster("exits", "SEEDBED_SEEDS=0..2").expect(3, "so it tests nothing");
 
     let kept = found.after("kept:");
     let open = |variant, line: String| package.run(variant, &format!("\"$SEEDBED\" {line}"));

@@ -86,6 +86,7 @@
 //!
 //! - no step is ok;
 //! - one of its kinds of fault never hits anything before a step that is ok;
+//! - one of its regression traces no longer has a step that is ok;
 //! - its clients all return before the recovery from its faults;
 //! - no server answers a client after its last start; or
 //! - a [required](Cluster::require) assertion never holds.

@@ -67,12 +67,13 @@ pub(crate) enum Seeds {
 
 /// The running test, in which `position` clusters precede the one that asks.
 pub(crate) fn running_test(package: &Package, position: u32) -> Result<Origin, String> {
-    let name = package::test_name().filter(|_| !package::is_doctest());
+    let name = if package::is_doctest() { None } else { package::test_name() };
     let name = name.filter(|name| listed_tests::contains(package, name) != Some(false)).ok_or(
         "a cluster must be simulated on the thread of a `#[test]`, because each node runs that \
          test again",
     )?;
-    let (package, target) = (package.name.clone(), package::target_name());
+    let package = package.name.clone();
+    let target = package::target_name();
     Ok(Origin { package, target, name, position, failure_rate: None })
 }
 
@@ -99,7 +100,8 @@ fn requested_replay(package: &Package, own: &Origin) -> Result<Option<KeptTrace<
     let Some(saved) = read_requested("SEEDBED_REPLAY", &path)? else { return Ok(None) };
     let origin = saved.test.origin.as_ref().filter(|origin| regressions::is_in_test(origin, own));
     if origin.is_none() {
-        let (path, name) = (path.display(), &own.name);
+        let path = path.display();
+        let name = &own.name;
         warn(&format!(
             "SEEDBED_REPLAY: {path} is the trace of another test, so `{name}` runs its seeds"
         ));
@@ -160,11 +162,10 @@ impl Seeds {
             Seeds::Fixed(listed) => return Ok(campaign::Seeds { listed, ..Default::default() }),
         };
         let own = if budget.is_some() { own.start..u64::MAX } else { own };
-        Ok(campaign::Seeds {
-            range: variables::seeds().unwrap_or(own),
-            budget,
-            ..Default::default()
-        })
+        let requested = variables::seeds();
+        let is_rerun = requested.as_ref().is_some_and(|seeds| seeds.end - seeds.start == 1);
+        let range = requested.unwrap_or(own);
+        Ok(campaign::Seeds { range, budget, is_rerun, ..Default::default() })
     }
 }
 

@@ -9,7 +9,7 @@
 //!
 //! | module | contents | imports |
 //! |---|---|---|
-//! | `harness` | seeds, verdicts, shrinking, files and reports, for any kind of test | |
+//! | `harness` | the driver of seeds, replays, shrinking and files, for any kind of test | |
 //! | `clusters` | real servers over virtual TCP, from a cluster file | `harness` |
 //! | `maelstrom` | programs that exchange messages over standard input and output | `harness` |
 //! | `crash` | one command, crashed where it changes or syncs a file | `harness`, `clusters` |
@@ -17,8 +17,8 @@
 //!
 //! The default feature `cli` adds `cli`, and `maelstrom`, whose pages need the package `seedbed`.
 //! Without it, this package depends on neither clap nor the engine, and only the feature `judge`
-//! adds the checkers of histories. `harness`, `clusters` and `crash` are public only for other
-//! packages of seedbed.
+//! adds the checkers of histories. The feature `options` adds only clap, for `cargo-seedbed`.
+//! `harness`, `clusters` and `crash` are public only for other packages of seedbed.
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 

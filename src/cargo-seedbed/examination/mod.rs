@@ -164,7 +164,7 @@ impl Examination<'_> {
             // Seed 0 has run in any case, and its failure must not go unreported.
             listed.push(0);
         }
-        Seeds { listed, range, budget, repeat: Some(1) }
+        Seeds { listed, range, budget, repeat: Some(1), is_rerun: false }
     }
 
     /// The conditions of a native run of a test that `hangs` under a seed, or does not.
@@ -257,7 +257,7 @@ impl Examination<'_> {
         }
         let budget = self.deadline.map(|end| end.saturating_duration_since(host_files::now()));
         let seeds =
-            Seeds { listed: Vec::new(), range: 1..DIFFERENCE_SEEDS, budget, repeat: Some(1) };
+            Seeds { range: 1..DIFFERENCE_SEEDS, budget, repeat: Some(1), ..Seeds::default() };
         let further =
             Campaign::run(self.driver.test, self.simulation, &seeds, self.driver.observer);
         further.is_ok_and(|it| it.summary.totals.statistics.passes > 0)

@@ -114,7 +114,7 @@ impl TestOptions {
         let budget = options.budget_or(Duration::from_secs_f64(settings.time_limit));
         let is_single = !is_deterministic && options.seeds.is_none() && options.budget.is_none();
         let range = if is_single { 0..1 } else { options.all_seeds() };
-        Seeds { listed: Vec::new(), range, budget, repeat: self.repeat }
+        Seeds { range, budget, repeat: self.repeat, ..Seeds::default() }
     }
 }
 

@@ -25,6 +25,9 @@ pub struct Seeds {
     pub budget: Option<Duration>,
     /// How often each seed runs. By default, the first, every 20th and a failing one run twice.
     pub repeat: Option<u32>,
+    /// Whether the user runs one seed of a larger test again, to examine its run. Only that run is
+    /// then judged: a single seed need not have each kind of fault, or reach each assertion.
+    pub is_rerun: bool,
 }
 
 impl Seeds {
@@ -111,7 +114,10 @@ impl<T: Test> Campaign<T> {
         let total = if seeds.budget.is_none() { Some(seeds.count()) } else { None };
         let progress = Progress::start("seeds", total, observer.shows_progress());
         let work = |index: u64| {
-            let runs = seeds.repeat.or(index.is_multiple_of(REPEATED_ONE_IN).then_some(2));
+            let mut runs = seeds.repeat;
+            if runs.is_none() && index.is_multiple_of(REPEATED_ONE_IN) {
+                runs = Some(2);
+            }
             run_seed(test, programs, seeds.nth(index), runs)
         };
         let mut finished = 0;

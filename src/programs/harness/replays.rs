@@ -94,12 +94,22 @@ impl Replays {
         self.decisive(of_seeds).map(|entry| format!("{name}: {}", entry.notes().concat()))
     }
 
+    /// The first lines of the report on the test `name`, whose seeds have this `heading`.
+    pub fn around(&self, name: &str, of_seeds: &Verdict, heading: String) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.heading(name, of_seeds));
+        lines.push(heading);
+        lines.extend(self.notes(of_seeds));
+        lines
+    }
+
     /// The notes on all files but that of the heading.
     pub fn notes(&self, of_seeds: &Verdict) -> Vec<String> {
         let decisive = self.decisive(of_seeds).map(|entry| &entry.file);
         let rest = self.0.iter().filter(|entry| Some(&entry.file) != decisive);
         let mut notes = Vec::from_iter(rest.flat_map(Entry::notes));
-        let (mut passed, mut runs, mut foreign) = (0_u64, 0, 0_u64);
+        let mut passed = 0_u64;
+        let mut runs = 0;
+        let mut foreign = 0_u64;
         for Entry { outcome, .. } in &self.0 {
             match outcome {
                 Replayed::Passes { schedules, .. } => {
@@ -114,7 +124,9 @@ impl Replays {
         if passed > 0 {
             notes.push(format!("replayed: {}, without a violation in {runs} runs", traces(passed)));
         }
-        notes.extend((foreign > 0).then(|| format!("left to other tests: {}", traces(foreign))));
+        if foreign > 0 {
+            notes.push(format!("left to other tests: {}", traces(foreign)));
+        }
         notes
     }
 

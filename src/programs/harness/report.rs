@@ -66,11 +66,7 @@ impl<T: Show> Summary<T> {
 
     /// The first lines of a report on these seeds, and on the `regressions` of their test.
     pub fn headings(&self, regressions: &Replays) -> Vec<String> {
-        let of_seeds = self.verdict();
-        let mut lines = Vec::from_iter(regressions.heading(&T::name(self), &of_seeds));
-        lines.push(self.heading());
-        lines.extend(regressions.notes(&of_seeds));
-        lines
+        regressions.around(&T::name(self), &self.verdict(), self.heading())
     }
 
     /// The caveats that the first line of a pass adds, such as `, but the check is skipped in 2`.
@@ -128,6 +124,11 @@ impl<T: Show> Outcome<T> {
                 let heading = self.regressions.heading(&T::name(&self.summary), &trace.verdict);
                 heading.into_iter().chain(self.regressions.notes(&trace.verdict)).collect()
             }
+            (Source::Seed(_), Some(trace)) if self.is_rerun => self.regressions.around(
+                &T::name(&self.summary),
+                &trace.verdict,
+                test.heading(trace),
+            ),
             _ => self.summary.headings(&self.regressions),
         }
     }

@@ -111,6 +111,7 @@ impl<T: Show> Driver<'_, T> {
                 outcome.notes.push(Note::Repeated { runs });
             }
         }
+        outcome.is_rerun = seeds.is_rerun && summary.totals.ending.is_none();
         outcome.summary = summary;
         outcome.trace = shown;
         Ok(())

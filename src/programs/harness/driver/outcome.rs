@@ -32,6 +32,8 @@ pub struct Outcome<T: Show> {
     /// The run that a report is about, if any has been made.
     pub trace: Option<Trace<T>>,
     pub source: Source,
+    /// Whether one seed of a larger test has run again, and has neither failed nor been cut short.
+    pub is_rerun: bool,
     pub notes: Vec<Note>,
     /// What shrinking has achieved, once the failure has been shrunk.
     pub shrinking: Option<Shrinking>,
@@ -50,6 +52,7 @@ impl<T: Show> Outcome<T> {
             source: Source::Seed(summary.totals.seeds.start),
             summary,
             trace: None,
+            is_rerun: false,
             notes: Vec::new(),
             shrinking: None,
             original: None,
@@ -67,6 +70,7 @@ impl<T: Show> Outcome<T> {
     pub fn verdict_of_runs(&self) -> Verdict {
         match (&self.source, &self.trace) {
             (Source::Kept(_) | Source::Given(_), Some(trace)) => trace.verdict.clone(),
+            (Source::Seed(_), Some(trace)) if self.is_rerun => trace.verdict.clone(),
             _ => self.summary.verdict(),
         }
     }
