@@ -340,10 +340,10 @@ fn the_two_kinds_of_test_share_only_the_harness() {
     };
     assert_eq!(imported("harness"), [""; 0]);
     assert_eq!(imported("maelstrom"), ["harness"]);
-    assert_eq!(imported("servers"), ["harness"]);
+    assert_eq!(imported("clusters"), ["harness"]);
     // The closures of a crash test report as those of a cluster do.
-    assert_eq!(imported("crash"), ["harness", "servers"]);
-    assert_eq!(imported("cli"), ["crash", "harness", "maelstrom", "servers"]);
+    assert_eq!(imported("crash"), ["clusters", "harness"]);
+    assert_eq!(imported("cli"), ["clusters", "crash", "harness", "maelstrom"]);
 }
 
 #[cfg(test)]

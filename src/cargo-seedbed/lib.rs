@@ -30,6 +30,7 @@ mod kind;
 mod native;
 mod options;
 mod outcome;
+mod paths;
 mod report;
 mod simulation;
 mod suite;

@@ -1,4 +1,4 @@
-//! The folders of regression traces, and the paths of files for the user.
+//! Reads the trace that a user names, and the folders of regression traces.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,12 +7,9 @@ use seedbed_programs::harness::driver::KeptTrace;
 use seedbed_programs::harness::regressions::{damaged, files};
 use seedbed_programs::harness::store::Saved;
 use seedbed_support::corpus::{RESTORE, is_trace};
-use seedbed_support::plural::counted;
 
 use crate::kind::Test;
-
-/// The most files that a note names.
-const NAMED_FILES_MAX: usize = 5;
+use crate::paths::for_user;
 
 /// What a file is, if it has no trace of this kind.
 const NO_TRACE: &str = "is no trace of `cargo seedbed test` or `seedbed stress`";
@@ -41,20 +38,4 @@ pub fn regressions(folders: &BTreeSet<PathBuf>) -> Result<Vec<Kept>, String> {
         }
     }
     Ok(traces)
-}
-
-/// `path` from the working directory, if it is below that.
-pub fn for_user(path: &Path) -> PathBuf {
-    let here = std::env::current_dir().unwrap_or_default();
-    if path == here {
-        return ".".into();
-    }
-    path.strip_prefix(here).unwrap_or(path).to_owned()
-}
-
-/// The number of `files`, and the first of their paths.
-pub fn named(files: &BTreeSet<PathBuf>) -> String {
-    let paths = files.iter().take(NAMED_FILES_MAX).map(|it| for_user(it).display().to_string());
-    let count = counted(files.len(), "file");
-    format!("{count} of your machine ({})", Vec::from_iter(paths).join(", "))
 }

@@ -13,10 +13,10 @@ use crate::native::ending::{Ending, RunLimit};
 use crate::native::process;
 use crate::native::snapshot::Snapshot;
 use crate::options::Options;
+use crate::paths::named;
 use crate::simulation::machine::Machine;
 use crate::simulation::plan;
 use crate::simulation::run::ENDS;
-use crate::traces::named;
 
 /// The arguments with which libtest prints one line for each test, and nothing else.
 const TERSE_LIST: [&str; 3] = ["--list", "--format", "terse"];

@@ -1,5 +1,5 @@
-//! From a test to its status. The driver replays its kept traces and runs its seeds, and native runs
-//! then show what a simulated failure or pass says about the real test.
+//! From a test to its status. The driver replays its kept traces and runs its seeds, and native
+//! runs then show what a simulated failure or pass says about the real test.
 
 mod replays;
 mod symptom;
@@ -25,9 +25,10 @@ use crate::native::ending::RunLimit;
 use crate::native::{Conditions, Omission};
 use crate::options::{BUDGET, Options};
 use crate::outcome::{Failure, Outcome, Status};
+use crate::paths::{for_user, named};
 use crate::simulation::Simulation;
 use crate::simulation::run::ENDS;
-use crate::traces::{Kept, for_user, named};
+use crate::traces::Kept;
 
 /// The system calls that all runs of shrinking may make together.
 const SHRINKING_CALLS: u64 = 500_000;
