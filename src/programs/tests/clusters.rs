@@ -288,11 +288,8 @@ fn a_trace_is_shrunk_and_runs_only_if_confirmed() {
     assert!(folder.path("mark").exists());
     folder.expect("test c.toml --seeds 0 --save c.toml", 2, "would overwrite the input c.toml");
     // The trace's parameters are not taken.
-    let mended = folder.command("replay bug.json -- c.toml").output().unwrap();
-    assert!(
-        !mended.status.success()
-            && !String::from_utf8_lossy(&mended.stdout).contains("is violated")
-    );
+    folder.expect("replay bug.json -- c.toml", 1, "no longer occurs");
+    folder.expect("replay bug.json --fail-on-violation -- c.toml", 0, "no property is violated");
     folder.expect("shrink bug.json --confirm-command", 0, "shrunk from 2 calls to 2");
     folder.expect("judge bug.history.jsonl --object kv", 1, "fits no order");
     let page = folder.read("bug.html");

@@ -43,8 +43,8 @@ pub struct Failures<T: Show> {
 }
 
 impl<T: Show> Driver<'_, T> {
-    /// Runs a range of seeds up to the first that is incomplete. Passes the outcome of each new kind
-    /// of failure to `found`.
+    /// Runs a range of seeds up to the first that is incomplete. Passes the outcome of each new
+    /// kind of failure to `found`.
     pub fn find_all(
         &self,
         seeds: &Seeds,

@@ -19,8 +19,8 @@ pub struct Measured<T: Show> {
 
 impl<T: Show> Driver<'_, T> {
     /// Measures under how many schedules the failure of `outcome` occurs; `None` if that can't be
-    /// kept. If the shrunk run fails under less than half of them, the original one is measured too,
-    /// and is chosen if it fails under more.
+    /// kept. If the shrunk run fails under less than half of them, the original one is measured
+    /// too, and is chosen if it fails under more.
     pub fn measure(&self, outcome: &Outcome<T>) -> Result<Option<Measured<T>>, Error> {
         let Some(shrunk) = outcome.failure() else { return Ok(None) };
         if !outcome.can_be_kept(self.test) {
@@ -48,8 +48,8 @@ impl<T: Show> Driver<'_, T> {
         Ok(())
     }
 
-    /// Makes a saved trace a regression trace of this test, whether or not it fails now. A file that
-    /// `is_kept` already is replaced.
+    /// Makes a saved trace a regression trace of this test, whether or not it fails now. A file
+    /// that `is_kept` already is replaced.
     pub fn assign(&self, given: &KeptTrace<T>, is_kept: bool) -> Result<Kept, Error> {
         self.require_fit(given)?;
         let trace = &given.saved.trace;

@@ -12,6 +12,9 @@ use crate::harness::shrink::{Shrinking, Unshrinkable};
 use crate::harness::test::{PlanOf, Summary, Trace};
 use crate::harness::verdict::Verdict;
 
+const LOST_AIM: &str = "a fault has not struck, because its crash point is spared or no longer \
+                        reached: run the whole test too";
+
 /// Where the run of an outcome comes from.
 #[derive(Clone)]
 pub enum Source {
@@ -110,6 +113,9 @@ pub enum Note {
     },
     /// The replay passes under the recorded schedule, but fails under another one.
     OtherSchedule,
+    /// The code in which the trace preempts a thread is gone, but the replay fails with preemptions
+    /// at similar instructions.
+    SimilarInstructions,
     /// The replay violates another property than the recorded run, which violates this one.
     OtherViolation(String),
     /// The recorded run violates this `property`, but none of so many `schedules` does. Only those
@@ -146,6 +152,9 @@ impl Note {
             Note::OtherSchedule => {
                 "the recorded schedule passes now, but this one does not".to_owned()
             }
+            Note::SimilarInstructions => {
+                "the code has changed, so threads are preempted at similar instructions".to_owned()
+            }
             Note::OtherViolation(property) => format!("{} no longer occurs", recorded(property)),
             Note::ViolationGone { property, schedules, is_foreign: false } => format!(
                 "{} no longer occurs, not even under {schedules} other schedules",
@@ -155,10 +164,7 @@ impl Note {
                 "{} {schedules} schedules don't show: they can miss a bug that is still there",
                 recorded(property)
             ),
-            Note::MayMissBug(ReplayWarning::LostAim) => {
-                let cause = "its crash point is spared or no longer reached";
-                format!("a fault has not struck, because {cause}: run the whole test too")
-            }
+            Note::MayMissBug(ReplayWarning::LostAim) => LOST_AIM.to_owned(),
             Note::MayMissBug(warning) => format!("the trace {warning}"),
             Note::CoreFile(command) => format!("to open the core file, run: {command}"),
         }

@@ -157,7 +157,9 @@ impl<T: Show> Driver<'_, T> {
         let schedules = found.schedules;
         notes.extend(foreign.map(|processor| Note::OtherProcessor { processor, schedules }));
         if found.trace.has_failed() {
-            if foreign.is_none() {
+            if found.has_lost_preemption {
+                notes.push(Note::SimilarInstructions);
+            } else if foreign.is_none() {
                 notes.push(Note::OtherSchedule);
             }
             note_other_violation(&found.trace, recorded, notes);
