@@ -58,11 +58,11 @@ fn every_command_writes_the_same_page_for_the_same_trace() {
 }
 
 #[test]
-fn the_trace_of_an_existing_test_gets_the_command_that_replays_it() {
+fn a_damaged_trace_of_an_existing_test_gets_its_cause() {
     let folder = temporary();
     let trace = r#"{"share": null, "test_trace_version": 1}"#;
     std::fs::write(folder.path().join("a.json"), trace).expect("it is written");
-    says(folder.path(), &["replay", "a.json"], 2, &["`cargo seedbed test`", "`--replay`"]);
+    says(folder.path(), &["replay", "a.json"], 2, &["the trace is damaged", "field `test`"]);
 }
 
 #[test]

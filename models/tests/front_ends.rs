@@ -41,7 +41,7 @@ fn conclude(report: seedbed_cluster::Report) {
 }
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "needs cpython"]
 fn store_in_a_cluster() {
     let [server, client, fault] = commands_of_store(&variant());
     let cluster = Cluster::new()
@@ -165,7 +165,7 @@ impl Ended {
 const STORE_TEST: &str = "store_in_a_cluster";
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "needs cpython"]
 fn missing_evidence_is_vacuous_in_a_file_and_in_a_test() {
     let package = Package::new();
     for (variant, seeds, status, text) in [
@@ -182,7 +182,7 @@ fn missing_evidence_is_vacuous_in_a_file_and_in_a_test() {
 }
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "needs cpython"]
 fn a_trace_has_the_same_fate_in_a_file_and_in_a_test() {
     let package = Package::new();
     let test = "\"$SEEDBED\" test store.toml --seeds 0..3";

@@ -251,7 +251,9 @@ fn every_command_in_a_sentence_has_known_options() {
             });
             let options = String::from_utf8_lossy(&help.stdout);
             let is_known = |option: &str| options.contains(option.trim_end_matches(';'));
-            if !help.status.success() || !words.filter(|it| it.starts_with("--")).all(is_known) {
+            let own_words = words.take_while(|word| *word != "--");
+            let mut given = own_words.filter(|word| word.starts_with("--"));
+            if !help.status.success() || !given.all(is_known) {
                 failures += &format!("{}: {code}\n", page.display());
             }
         }

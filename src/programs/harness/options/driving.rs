@@ -25,10 +25,8 @@ pub struct Options {
     #[cfg_attr(feature = "options", arg(long = "for", value_name = "DURATION"))]
     #[cfg_attr(feature = "options", arg(value_parser = parse::parse_duration))]
     pub budget: Option<Duration>,
-    /// Runs only part I of N of the seeds, and writes a file for `merge`
-    ///
-    /// A shard exits with 0. `merge` gives the verdict of all parts, and runs nothing. With N
-    /// alone, I comes from `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`.
+    /// Runs only part I of N of the seeds, and writes a file for `merge`, which gives the verdict.
+    /// With N alone, I comes from `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
     #[cfg_attr(feature = "options", arg(long, value_name = "I/N"))]
     #[cfg_attr(feature = "options", arg(value_parser = parse::parse_shard))]
     pub shard: Option<(usize, usize)>,

@@ -152,8 +152,7 @@ const LATENCY: Row = Row {
     value_name: "TIME",
     default: Some("0ms"),
     help: "The mean latency of a message between nodes\n\n\
-           A number alone counts milliseconds. Each message takes 0.2 to 0.4 ms more than its \
-           latency.",
+           A number alone counts milliseconds. Each message takes 0.2 to 0.4 ms more.",
     set: |it, text| values::milliseconds(text).map(|value| it.settings.latency = value),
     ..ROW
 };
