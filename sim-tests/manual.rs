@@ -8,6 +8,7 @@ mod counterexamples;
 mod deployment;
 mod files;
 mod histories;
+mod included;
 mod libraries;
 mod local;
 mod model_checking;

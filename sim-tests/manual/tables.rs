@@ -36,6 +36,22 @@ fn each_election_has_a_row_with_broken_variants() {
 }
 
 #[test]
+fn each_topic_has_a_correct_and_a_broken_scenario() {
+    let page = read("docs/catalogue/by-topic.md");
+    let scenarios = models::scenarios();
+    let holds = |cell: &str| {
+        let name = cell.trim_matches('`');
+        let scenario = named(&scenarios, name).unwrap_or_else(|| panic!("there is no {name}"));
+        scenario.expect(&scenario.small) == Expect::Holds
+    };
+    let topics = Vec::from_iter(rows(&page).skip_while(|row| row[0] != "topic").skip(1));
+    assert!(topics.len() > 30, "there are {} topics", topics.len());
+    for row in topics {
+        assert!(holds(row[2]) && !holds(row[3]), "{row:?}");
+    }
+}
+
+#[test]
 fn each_in_process_primitive_has_a_row() {
     // The primitives are built from these.
     let parts = ["guarded", "parking"];
