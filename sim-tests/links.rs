@@ -7,8 +7,6 @@ pub(crate) fn pages() -> Vec<PathBuf> {
     let folders = [
         "",
         ".ci",
-        "docs",
-        "docs/catalogue",
         "examples/histories",
         "models",
         "reports",
@@ -17,10 +15,21 @@ pub(crate) fn pages() -> Vec<PathBuf> {
         "sim-tests",
         "src",
     ];
-    let folders = folders.map(|folder| crate::root().join(folder));
-    let files = folders.iter().flat_map(|folder| std::fs::read_dir(folder).expect("a folder"));
-    let files = files.map(|entry| entry.expect("it can be listed").path());
-    files.filter(|path| path.extension().is_some_and(|ending| ending == "md")).collect()
+    let mut files = Vec::from_iter(folders.iter().flat_map(|it| entries(&crate::root().join(it))));
+    files.extend(files_below(&crate::root().join("docs")));
+    files.retain(|path| path.extension().is_some_and(|ending| ending == "md"));
+    files
+}
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(folder).expect("it is a folder");
+    entries.map(|entry| entry.expect("it can be listed").path()).collect()
+}
+
+/// The files in a folder and in all its subfolders.
+fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let files_of = |path: PathBuf| if path.is_dir() { files_below(&path) } else { vec![path] };
+    entries(folder).into_iter().flat_map(files_of).collect()
 }
 
 /// A page without its code blocks.

@@ -240,7 +240,7 @@ fn keep(folder: &Path, output: &str) {
 #[cfg_attr(unix, ignore = "slow")]
 fn the_readme_describes_the_first_test_correctly() {
     let readme = std::fs::read_to_string(crate::root().join("README.md")).expect("it can be read");
-    let [service, program] = fenced(&readme, "rust")[..] else { panic!("it has two tests") };
+    let [program, service] = fenced(&readme, "rust")[..] else { panic!("it has two tests") };
     assert!(include_str!("../examples/service/deposits.rs").contains(service));
     let diff = "\
 -    types!();
@@ -251,7 +251,7 @@ fn the_readme_describes_the_first_test_correctly() {
 +                    ctx.save(true);
 ";
     // The quickstart's own test compares the first output.
-    let [_, of_service, documented] = fenced(&readme, "text")[..] else { panic!("it has three") };
+    let [_, documented, of_service] = fenced(&readme, "text")[..] else { panic!("it has three") };
     assert_documented(of_service, include_str!("../docs/first-service.md"));
     let code = program.lines().map(str::trim);
     let lines = code.filter(|line| !line.is_empty() && !line.starts_with("//")).count();

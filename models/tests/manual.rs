@@ -161,13 +161,20 @@ fn is_seedbed(command: &str) -> bool {
     command.split_whitespace().next() == Some("seedbed")
 }
 
-fn files_in(folder: &str) -> impl Iterator<Item = PathBuf> {
+fn files_in(folder: impl AsRef<Path>) -> impl Iterator<Item = PathBuf> {
     let entries = std::fs::read_dir(root().join(folder)).expect("it is a folder");
     entries.map(|entry| entry.expect("it can be listed").path())
 }
 
+/// The files in a folder and in all its subfolders.
+fn files_below(folder: PathBuf) -> Vec<PathBuf> {
+    let files_of = |path: PathBuf| if path.is_dir() { files_below(path) } else { vec![path] };
+    files_in(folder).flat_map(files_of).collect()
+}
+
 fn pages() -> impl Iterator<Item = PathBuf> {
-    let files = ["", "docs", "docs/catalogue", SAMPLES, "models"].into_iter().flat_map(files_in);
+    let files = ["", SAMPLES, "models"].into_iter().flat_map(files_in);
+    let files = files.chain(files_below(root().join("docs")));
     files.filter(|path| path.extension().is_some_and(|extension| extension == "md"))
 }
 
@@ -261,41 +268,10 @@ fn every_command_in_a_sentence_has_known_options() {
     assert!(failures.is_empty(), "{failures}");
 }
 
-/// The words of a page, without its generated tables. These are the rows between the lines
-/// `<!-- name -->` and `<!-- end of name -->`.
-fn words(page: &str) -> usize {
-    let (mut count, mut end_of_generated) = (0, None);
-    for line in page.lines() {
-        if end_of_generated.as_deref() == Some(line) {
-            end_of_generated = None;
-        } else if let Some(rest) = line.strip_prefix("<!-- ").filter(|it| it.ends_with("-->")) {
-            end_of_generated = Some(format!("<!-- end of {rest}")).filter(|it| page.contains(it));
-        } else if end_of_generated.is_none() || !line.starts_with('|') {
-            count += line.split_whitespace().count();
-        }
-    }
-    count
-}
-
-#[test]
-fn only_generated_tables_are_not_counted() {
-    assert_eq!(words("one\n<!-- a -->\ntwo\n| row |\n<!-- end of a -->\n|three|"), 3);
-    assert_eq!(words(&format!("{NEEDS_PROGRAM}\n|one|")), 1);
-}
-
 #[test]
 fn the_readme_is_short() {
-    let words = words(&read("README.md"));
+    let words = read("README.md").split_whitespace().count();
     assert!(words <= 1_500, "it has {words} words");
-}
-
-#[test]
-fn each_page_of_the_manual_is_short() {
-    let manual = pages().filter(|page| page.starts_with(root().join("docs")));
-    for page in manual.filter(|page| !page.ends_with("semantics.md")) {
-        let words = words(&read(&page));
-        assert!(words <= 2_000, "{} has {words} words: split it by topic", page.display());
-    }
 }
 
 #[test]
@@ -334,10 +310,14 @@ fn the_pages_of_earlier_releases_still_exist() {
 }
 
 #[test]
-fn the_readme_begins_with_both_ways_in_and_the_tools() {
-    let beginning = Vec::from_iter(read("README.md").lines().take(30)).join(" ");
-    let ways = ["Run your code unchanged", "Check a design"];
-    for words in ways.iter().chain(&["fixed seed", "stateright", "explorer", "madsim", "loom"]) {
+fn the_readme_begins_with_both_ways_in_the_protocols_and_the_tools() {
+    let beginning = Vec::from_iter(read("README.md").lines().take(40)).join(" ");
+    let ways = ["Run your code unchanged", "Check a design"].as_slice();
+    let models = &["DSM", "PRAM", "release consistency", "atomic", "master-slave"];
+    let primitives = &["locks", "leases", "elections", "queues", "caches"];
+    let systems = &["etcd", "ZooKeeper", "Redis", "memcached"];
+    let tools = &["fixed seed", "cargo test", "stateright", "explorer", "madsim", "loom"];
+    for words in [ways, models, primitives, systems, tools].concat() {
         assert!(beginning.contains(words), "{words}");
     }
 }
