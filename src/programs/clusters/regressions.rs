@@ -23,7 +23,9 @@ impl Test {
             return true;
         }
         let has_faults = plan.kinds_of_faults().next().is_some();
-        let needs_final = has_faults && !self.cluster.may_stay_unavailable;
+        // The earliest traces make final calls only on some objects.
+        let lacks_final_phase = self.workload.is_some() && !self.has_final_phase();
+        let needs_final = has_faults && !self.cluster.may_stay_unavailable && !lacks_final_phase;
         let mut successes = run.calls.iter().filter(|call| call.has_succeeded());
         run.calls.is_empty() && !needs_final
             || successes.any(|call| call.is_final() || !needs_final)
