@@ -1,7 +1,7 @@
 //! One node of a small cluster on UDP sockets. `node ME DIRECTORY PORT PORT PORT` runs the node
 //! with the number ME, and prints its steps until its standard input is closed. Start one process
 //! for each port. A restarted node recovers from its disk, and its clients make new calls.
-//! `docs/deployment.md` describes the runtime.
+//! `docs/designs/run-on-sockets.md` describes the runtime.
 //!
 //! Build the example without `--cfg madsim`, which this repository sets for its own tests:
 //! `RUSTFLAGS= CARGO_TARGET_DIR=target/sockets cargo run --example node -- 0 /tmp 7001 7002 7003`

@@ -75,9 +75,49 @@ fn links_lead_to_files_and_headings() {
     }
     assert!(links > 30, "there are {links} links");
     let page = crate::root().join("README.md");
-    assert!(leads_somewhere(&page, "docs/README.md#reference"));
+    assert!(leads_somewhere(&page, "docs/README.md#the-seedbed-manual"));
     assert!(!leads_somewhere(&page, "docs/README.md#no-commands"));
     assert!(!leads_somewhere(&page, "docs/missing.md"));
+}
+
+/// The site takes its table of contents from these lists.
+#[test]
+fn the_readme_of_each_folder_lists_its_pages_and_subfolders() {
+    let docs = crate::root().join("docs");
+    for page in pages().iter().filter(|page| page.starts_with(&docs)) {
+        let mut entry = page.as_path();
+        if page.ends_with("README.md") {
+            entry = page.parent().expect("a page is in a folder");
+        }
+        if entry == docs {
+            continue;
+        }
+        let contents = entry.with_file_name("README.md");
+        let text = prose(&contents);
+        let is_listed = targets(&text).any(|target| contents.with_file_name(target) == *page);
+        assert!(is_listed, "{} does not list {}", contents.display(), page.display());
+    }
+}
+
+/// The paths of the manual that a text names outside of web addresses.
+fn named_pages(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"/-.".contains(c));
+    let paths = words.map(|word| word.trim_matches(['.', '/']));
+    paths.filter(|path| path.starts_with("docs/") && path.ends_with(".md"))
+}
+
+#[test]
+fn messages_and_comments_name_pages_that_exist() {
+    let mut names = 0;
+    for (path, text) in ["examples", "models", "src"].into_iter().flat_map(crate::house::sources) {
+        for page in named_pages(&text) {
+            assert!(crate::root().join(page).is_file(), "{}: {page} is missing", path.display());
+            names += 1;
+        }
+    }
+    assert!(names > 50, "the code names only {names} pages");
+    let text = "See docs/a-b.md. `../docs/c/d.md` is not https://example.org/docs/e.md";
+    assert_eq!(Vec::from_iter(named_pages(text)), ["docs/a-b.md", "docs/c/d.md"]);
 }
 
 /// Whether a file has the documentation of a module or a type, such as `seedbed::client`.

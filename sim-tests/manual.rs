@@ -23,7 +23,7 @@ use crate::house::sources;
 use crate::links::pages;
 
 /// `user_crate` builds the examples of these pages as crates of their own.
-const BUILT_AS_CRATES: [&str; 2] = ["README.md", "docs/tutorial.md"];
+const BUILT_AS_CRATES: [&str; 2] = ["README.md", "docs/designs/first-protocol.md"];
 
 fn without_whitespace(text: &str) -> String {
     text.split_whitespace().collect()

@@ -1,5 +1,5 @@
-//! The examples of `docs/properties.md`. Each property holds, and is violated under the change that
-//! the page names.
+//! The examples of `docs/designs/properties.md`. Each property holds, and is violated under the
+//! change that the page names.
 
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
@@ -140,7 +140,7 @@ fn termination() {
 fn the_page_shows_these_examples() {
     let plain = |text: &str| text.split_whitespace().collect::<String>();
     let read = |page| std::fs::read_to_string(crate::root().join(page)).expect("a page");
-    let page = read("docs/properties.md") + &read("docs/liveness.md");
+    let page = read("docs/designs/properties.md") + &read("docs/designs/liveness.md");
     let source = plain(concat!(
         include_str!("properties.rs"),
         include_str!("liveness/counting.rs"),

@@ -1,4 +1,4 @@
-//! Tests for the rules of `docs/semantics.md`, each in the smallest world that shows it.
+//! Tests for the rules of `docs/internals/semantics.md`, each in the smallest world that shows it.
 //!
 //! The reason for a rule is in the comment of its test. These rules have their tests in other
 //! folders, so their reasons are here, by section:
@@ -57,7 +57,7 @@ mod topologies;
 #[test]
 fn every_rule_names_a_test_that_exists() {
     let root = crate::root();
-    let chapter = std::fs::read_to_string(root.join("docs/semantics.md")).unwrap();
+    let chapter = std::fs::read_to_string(root.join("docs/internals/semantics.md")).unwrap();
     let names = chapter.split('`').skip(1).step_by(2).filter_map(|code| code.split_once("::"));
     let (mut rules, mut named) = (0, 0);
     for (file, test) in names {

@@ -38,7 +38,7 @@ const DEPLOYED: [(&str, &str); 3] = [
     ("src/bin/deployed/wal.rs", include_str!("../models/storage/wal.rs")),
 ];
 
-/// The manifest for the crates of the README and of `docs/tutorial.md`.
+/// The manifest for the crates of the README and of `docs/designs/first-protocol.md`.
 const DOCS_MANIFEST: &str = r#"[package]
 name = "NAME"
 version = "0.1.0"
@@ -178,7 +178,7 @@ fn the_engines_do_not_depend_on_the_flag() {
 
 #[test]
 fn the_manual_gives_the_profile_of_a_new_crate() {
-    let page = include_str!("../docs/installation.md");
+    let page = include_str!("../docs/start/install.md");
     assert_eq!(fenced(page, "toml"), [profile()]);
 }
 
@@ -252,7 +252,7 @@ fn the_readme_describes_the_first_test_correctly() {
 ";
     // The quickstart's own test compares the first output.
     let [_, documented, of_service] = fenced(&readme, "text")[..] else { panic!("it has three") };
-    assert_documented(of_service, include_str!("../docs/first-service.md"));
+    assert_documented(of_service, include_str!("../docs/unchanged-code/first-service.md"));
     let code = program.lines().map(str::trim);
     let lines = code.filter(|line| !line.is_empty() && !line.starts_with("//")).count();
     assert_eq!(lines, 31, "the README states the number of lines");
@@ -280,15 +280,15 @@ fn the_readme_describes_the_first_test_correctly() {
     assert!(passed, "the fixed token fails: {output}");
 }
 
-/// The list of scenarios in `docs/tutorial.md` fails twice with the documented output. Both traces
-/// become regression tests, and the documented fixes make all tests pass. Only lost saves break it
-/// again.
+/// The list of scenarios in `docs/designs/first-protocol.md` fails twice with the documented
+/// output. Both traces become regression tests, and the documented fixes make all tests pass. Only
+/// lost saves break it again.
 #[cfg_attr(not(unix), ignore = "needs Unix")]
 #[test]
 #[cfg_attr(unix, ignore = "slow")]
 fn the_tutorial_describes_its_crate_correctly() {
-    let docs =
-        std::fs::read_to_string(crate::root().join("docs/tutorial.md")).expect("it can be read");
+    let docs = std::fs::read_to_string(crate::root().join("docs/designs/first-protocol.md"))
+        .expect("it can be read");
     let [program, seed, test] = fenced(&docs, "rust")[..] else { panic!("it has three listings") };
     let [saves, refuses] = fenced(&docs, "diff")[..] else { panic!("the tutorial has two fixes") };
     let saving = patched(program, saves);

@@ -13,8 +13,8 @@ JsonObject = dict[str, Any]
 INTRODUCTION = """\
 # Counterexamples of all protocols
 
-Each link opens a counterexample in the [trace viewer](../docs/counterexamples.md). The table has
-the first broken variant of each protocol, and those that the overviews name.
+Each link opens a counterexample in the [trace viewer](../docs/workflow/trace-viewer.md). The
+table has the first broken variant of each protocol, and those that the overviews name.
 `seedbed check SCENARIO --html FILE` writes such a page for any other.
 
 | scenario | the mistake | it violates |

@@ -27,7 +27,7 @@ ANCHOR = re.compile(rf"\sid={VALUE}")
 # In rustdoc's pages of source code, a fragment such as `#12-34` marks a range of lines.
 LINES = re.compile(r"(\d+)-(\d+)")
 # The page of an item's private path redirects to that of its public one, and keeps the fragment.
-REDIRECT = re.compile(r'<meta http-equiv="refresh" content="0;URL=([^"]+)">')
+REDIRECT = re.compile(r'<meta http-equiv="refresh" content="0; ?URL=([^"]+)">')
 
 
 def values(attribute: re.Pattern[str], tags: str) -> list[str]:

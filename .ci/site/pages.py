@@ -4,7 +4,7 @@ Writes the sources of the book into FOLDER/src: the README and all that its link
 file that a page links to becomes a page, too, so the site needs no other server.
 
 FOLDER/html gets the pages that are not mdBook's: the trace pages, the rustdoc, and the guarantee
-matrix of the given scenarios, or of all.
+matrix of the given scenarios, or of all. The redirects of old paths are added to FOLDER/book.toml.
 """
 
 import posixpath
@@ -20,6 +20,7 @@ import rustdoc
 import standalone
 
 CONTENTS = "docs/README.md"
+MOVED = "docs/moved.md"
 BUGS = "bugs/index.md"
 # Each broken variant that these pages name gets a trace page.
 OVERVIEWS = ("README.md", protocols.TABLES)
@@ -27,6 +28,7 @@ PICTURES = (".png", ".svg")
 LANGUAGES = {".mjs": "js", ".py": "python", ".rs": "rust", ".yml": "yaml"}
 
 LINK = re.compile(r"\[([^\[\]]*)\]\(([^)#]*)(#[^)]*)?\)")
+MOVE = re.compile(r"^\| `(\S+)` \| \[[^]]*\]\((\S+)\) \|$", re.MULTILINE)
 SCENARIO = re.compile(r"(?<!\[)`([\w-]+/[\w-]+)`")
 MATRIX_FILE = re.compile(r"(?<!\[)`guarantees\.html`")
 
@@ -134,7 +136,7 @@ class Book:
             row = f"{address(self.add(protocols.TABLES))}#{protocols.anchor(source)}"
             links = {
                 **self.common_links(),
-                "How to read this page": address(self.add("docs/counterexamples.md")),
+                "How to read this page": address(self.add("docs/workflow/trace-viewer.md")),
                 "All counterexamples": address(BUGS),
                 f"The protocol {protocol}": row,
                 "Its source": address(self.add(source)),
@@ -174,8 +176,14 @@ class Book:
         parts[::2] = map(with_links, parts[::2])
         return "```".join(parts)
 
+    def rows(self, page: str) -> list[tuple[str, str]]:
+        """The label and the path of each link that begins a row of a table."""
+        lines = (self.checkout / page).read_text(encoding="utf-8").splitlines()
+        links = [LINK.search(line) for line in lines if line.startswith("| [")]
+        return [(link[1], resolve(page, link[2])) for link in links if link]
+
     def summary(self) -> str:
-        """mdBook's table of contents: the tables of the manual's contents, and then the rest."""
+        """mdBook's table of contents: the contents of the manual's folders, and then the rest."""
         left = dict(sorted(self.titles.items()))
 
         def entry(place: str, indent: str = "", title: str = "") -> str:
@@ -183,16 +191,26 @@ class Book:
             return f"{indent}- [{title or own_title}]({place})"
 
         lines = [entry("index.md"), entry(place_of(CONTENTS)), entry(BUGS), entry(rustdoc.INDEX)]
-        for line in (self.checkout / CONTENTS).read_text(encoding="utf-8").splitlines():
-            if line.startswith("## "):
-                lines.append(line[1:])
-            elif line.startswith("| [") and (row := LINK.search(line)):
-                lines.append(entry(place_of(resolve(CONTENTS, row[2])), title=row[1]))
+        lines.append("# The manual")
+        for folder, contents in self.rows(CONTENTS):
+            lines.append(entry(place_of(contents), title=folder))
+            lines += [entry(place_of(page), "  ", title) for title, page in self.rows(contents)]
         sources = [place for place in left if place.startswith("source/")]
         lines += ["# Appendix", "- [Further pages]()"]
         lines += [entry(place, "  ") for place in list(left) if place not in sources]
         lines += ["- [Source files]()", *(entry(place, "  ") for place in sources)]
         return "\n".join(lines) + "\n"
+
+
+def redirects(moved: str) -> str:
+    """The table of `book.toml` that leads from each old path of the manual to the new one.
+
+    >>> print(redirects("| old | new |\\n| `a.md` | [b/c.md](b/c.md) |"), end="")
+    [output.html.redirect]
+    "/docs/a.html" = "b/c.html"
+    """
+    lines = [f'"/docs/{address(old)}" = "{address(new)}"\n' for old, new in MOVE.findall(moved)]
+    return "[output.html.redirect]\n" + "".join(lines)
 
 
 def created(file: Path) -> Path:
@@ -234,6 +252,8 @@ def main() -> None:
     book.link_traces_back(matrix.filters(coloured))
     rustdoc.copy(Path(docs), book.html)
     (book.sources / "SUMMARY.md").write_text(book.summary(), encoding="utf-8")
+    with Path(folder, "book.toml").open("a", encoding="utf-8") as settings:
+        settings.write(redirects(Path(checkout, MOVED).read_text(encoding="utf-8")))
 
 
 if __name__ == "__main__":

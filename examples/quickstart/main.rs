@@ -86,7 +86,7 @@ const PAGE: &str = "target/quickstart.html";
 const SIMULATED: &str = "abd/hasty";
 const SEED: u64 = 7;
 
-/// The times are those of `docs/performance.md`, rounded.
+/// The times are those of `docs/reference/performance.md`, rounded.
 const NEXT_STEPS: &str = "\
 Next steps in the root of the clone, with their times on two cores:
   cargo run                             # 6 minutes: the verdicts of all included protocols

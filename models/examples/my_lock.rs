@@ -3,7 +3,7 @@
 //! `cargo run -p models --example my_lock` checks every interleaving of two clients. To see what is
 //! wrong with this lock, add `.rare_timers(1)`, which lets a lease expire. etcd then deletes the
 //! key, and a second client creates it while the first still believes that it holds the lock.
-//! `models/etcd/mutex.rs` shows the remedy, and `docs/clients.md` explains recipes.
+//! `models/etcd/mutex.rs` shows the remedy, and `docs/designs/async-clients.md` explains recipes.
 
 use models::etcd::api::CompareTarget;
 use models::etcd::client::{Error, Etcd, Node, delete, is};

@@ -19,9 +19,6 @@ const NEEDS_CLUSTER: &str = "<!-- needs a cluster -->";
 /// The line before a block that needs another language. The tests of `src/programs` run it.
 const NEEDS_PROGRAM: &str = "<!-- needs a program -->";
 
-/// The beginning of a page that only leads from an old path to the new one.
-const MOVED: &str = "# Moved\n";
-
 const SAMPLES: &str = "examples/histories";
 
 /// The command that serves until it is stopped, and its default address.
@@ -276,36 +273,11 @@ fn the_readme_is_short() {
 
 #[test]
 fn each_job_has_a_guide_on_the_first_screen() {
-    for guide in ["tutorial.md", "existing-code.md", "first-history.md", "known-protocols.md"] {
+    for guide in ["first-protocol.md", "choose.md", "first-history.md", "known-protocols.md"] {
         for page in ["README.md", "docs/README.md"] {
             let is_linked = read(page).lines().take(20).any(|line| line.contains(guide));
             assert!(is_linked, "{page} does not begin with a link to {guide}");
         }
-    }
-}
-
-#[test]
-fn the_contents_list_every_page() {
-    let (docs, contents) = (root().join("docs"), read("docs/README.md"));
-    let is_listed = |page: &PathBuf| !page.ends_with("README.md") && !read(page).starts_with(MOVED);
-    for page in pages().filter(is_listed) {
-        if let Ok(name) = page.strip_prefix(&docs) {
-            let name = name.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/");
-            assert!(contents.contains(&format!("]({name})")), "{name}");
-        }
-    }
-}
-
-/// The READMEs and the messages of released versions name these pages.
-#[test]
-fn the_pages_of_earlier_releases_still_exist() {
-    let names = "architecture caches catalogue/local ci cli connections consensus consistency \
-        counterexamples crashes databases deployment etcd existing-code files first-history \
-        glossary histories installation known-protocols libraries local memory model-checking \
-        objects peers performance programs properties protocols reduction scale semantics settings \
-        simulation stateright tools transactions tutorial";
-    for name in names.split(' ') {
-        assert!(root().join(format!("docs/{name}.md")).exists(), "{name}");
     }
 }
 

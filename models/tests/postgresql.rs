@@ -156,5 +156,5 @@ fn postgresql_has_the_isolation_levels_that_it_documents() {
 #[test]
 fn the_manual_shows_the_recorder_that_is_tested() {
     let block = format!("```python\n{}```\n", read(RECORDER));
-    assert_part_current("docs/databases.md", "recorder", &block);
+    assert_part_current("docs/histories/databases.md", "recorder", &block);
 }

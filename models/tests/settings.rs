@@ -21,10 +21,10 @@ fn calls_that_do_not_wait_are_not_linearizable() {
     assert!(matches!(checked.verdict, Verdict::Violated(_)), "{:?}", checked.verdict);
 }
 
-/// `docs/settings.md` has the same list as the command line: `UPDATE=1` rewrites it.
+/// `docs/reference/settings.md` has the same list as the command line: `UPDATE=1` rewrites it.
 #[test]
 fn the_page_and_the_help_texts_list_all_settings() {
-    assert_part_current("docs/settings.md", "settings", &settings::markdown());
+    assert_part_current("docs/reference/settings.md", "settings", &settings::markdown());
     for name in ["check", "simulate"] {
         let output = command(&[name, "--help"]).env("COLUMNS", "80").output().expect("it runs");
         let help = String::from_utf8(output.stdout).expect("it is text");

@@ -1,4 +1,4 @@
-//! A brute-force model of the section *Connections* of `docs/semantics.md`, without time.
+//! A brute-force model of the section *Connections* of `docs/internals/semantics.md`, without time.
 //!
 //! It uses nothing of seedbed but the numbers of nodes. It has no packets for resets and no timers:
 //! a break marks both ends at once, and a step is either required or only possible.

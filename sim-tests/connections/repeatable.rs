@@ -1,6 +1,6 @@
 //! Random protocols that send for ever. The search that represents their endless queues
-//! (`docs/semantics.md`, *Retransmissions*) misses no state of the nodes that short concrete queues
-//! reach, also after breaks and crashes.
+//! (`docs/internals/semantics.md`, *Retransmissions*) misses no state of the nodes that short
+//! concrete queues reach, also after breaks and crashes.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

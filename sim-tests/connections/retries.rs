@@ -68,7 +68,7 @@ fn heartbeats_beside_breaks_and_crashes_are_finite() {
 }
 
 /// Another timer may put the heartbeat off for ever, so it need never be sent: a rearmed timer is
-/// a new timer (`docs/semantics.md`, *Liveness*).
+/// a new timer (`docs/internals/semantics.md`, *Liveness*).
 #[test]
 fn liveness_does_not_rest_on_a_heartbeat_that_could_be_sent() {
     let opens = |toy: &mut Toy, disk, ctx: &mut Context<Toy>| {

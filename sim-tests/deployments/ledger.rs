@@ -1,4 +1,5 @@
-//! An application on PostgreSQL, with a migration: the example of docs/deployments.md.
+//! An application on PostgreSQL, with a migration: the example of
+//! docs/unchanged-code/whole-deployment.md.
 //!
 //! The ledger records deposits. A client repeats a deposit until it is acknowledged, and only the
 //! schema keeps it from being recorded twice.

@@ -1,5 +1,5 @@
-//! A brute-force model of one node with files, after `docs/semantics.md`: the section *Files*, and
-//! the rules for named faults, power losses and exits.
+//! A brute-force model of one node with files, after `docs/internals/semantics.md`: the section
+//! *Files*, and the rules for named faults, power losses and exits.
 //!
 //! It uses nothing of seedbed. It never forgets or renumbers a file, and tries every fate of every
 //! unsynced operation at the moment of a power loss.

@@ -171,9 +171,9 @@ fn the_workflow_runs_the_listed_parts_and_these_are_all() {
     let workflow = read(".github/workflows/reports.yml");
     assert!(workflow.contains("$(.ci/nightly --list "));
     assert!(workflow.contains("run: .ci/nightly ${{ matrix.part }}\n"));
-    let manual = read("docs/slow-tests.md");
+    let manual = read("docs/internals/tests.md");
     for part in listed.output.lines() {
-        assert!(manual.contains(&format!("\n| `{part}` |")), "docs/slow-tests.md lacks {part}");
+        assert!(manual.contains(&format!("\n| `{part}` |")), "the manual lacks {part}");
     }
 }
 

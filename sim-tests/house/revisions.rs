@@ -37,7 +37,7 @@ fn only_the_tables_of_behaviours_name_revisions() {
         let is_test = file.iter().any(|part| part == "tests");
         if !is_test && !ALLOWED.iter().any(|allowed| file.ends_with(allowed)) {
             let named = named_revisions(&text);
-            let advice = "ask for a behaviour, as docs/extending-supervisor.md describes";
+            let advice = "ask for a behaviour, as docs/internals/extending.md describes";
             assert!(named.is_empty(), "{} names {named:?}: {advice}", file.display());
         }
     }

@@ -1,4 +1,4 @@
-//! The examples of `docs/ci.md`.
+//! The examples of `docs/workflow/ci.md`.
 
 use seedbed::check::Search;
 use seedbed::run::Runner;

@@ -1,4 +1,4 @@
-//! The examples of `docs/clients.md`, with tests of what that page says about them.
+//! The examples of `docs/designs/async-clients.md`, with tests of what that page says about them.
 
 use std::ops::ControlFlow::{Break, Continue};
 

@@ -1,4 +1,4 @@
-//! The examples of `docs/connections.md`.
+//! The examples of `docs/designs/connections.md`.
 
 use seedbed::connections::{BREAKS, ConnectionId, SocketEvent, Sockets};
 use seedbed::prelude::*;
@@ -49,6 +49,6 @@ fn ping() -> Scenario<Ping> {
 
 #[test]
 fn a_call_hangs_on_a_half_open_connection_unless_there_are_keep_alives() {
-    super::assert_shown("docs/connections.md", &ping().check().to_string());
+    super::assert_shown("docs/designs/connections.md", &ping().check().to_string());
     ping().schedule(|schedule| schedule.keep_alive(30)).check().assert_holds();
 }

@@ -1,4 +1,4 @@
-//! The examples of `docs/counterexamples.md`.
+//! The examples of `docs/workflow/trace-viewer.md`.
 
 use seedbed::check::CheckOptions;
 use seedbed::prelude::*;
@@ -110,7 +110,7 @@ const SHOWN: [&str; 3] = [
 #[test]
 fn the_page_has_the_output_of_a_failing_test() {
     let output = with_properties().check().to_string();
-    let page = std::fs::read_to_string(crate::root().join("docs/counterexamples.md"));
+    let page = std::fs::read_to_string(crate::root().join("docs/workflow/trace-viewer.md"));
     let page = page.expect("it can be read");
     let documented = page.split("```text\n").nth(1).and_then(|rest| rest.split("```").next());
     for line in documented.expect("the page has an output").lines() {

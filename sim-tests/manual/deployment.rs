@@ -1,4 +1,4 @@
-//! The examples of `docs/deployment.md`, with tests of what that page says about them.
+//! The examples of `docs/designs/run-on-sockets.md`, with tests of what that page says about them.
 
 use seedbed::prelude::*;
 use seedbed::run::Runner;

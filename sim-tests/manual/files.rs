@@ -1,4 +1,4 @@
-//! The examples of `docs/files.md`.
+//! The examples of `docs/designs/files.md`.
 
 use seedbed::files::{FSYNC_FAILURES, FileError, FileSystem, Files};
 use seedbed::prelude::*;
@@ -57,5 +57,5 @@ fn the_ids_increase_unless_the_directory_is_not_synced() {
     ids().check().assert_holds();
     ids().simulate(0..50).assert_holds();
     let report = ids().breaks(NoDirectorySync, "IDs increase").check().to_string();
-    super::assert_shown("docs/files.md", &report);
+    super::assert_shown("docs/designs/files.md", &report);
 }

@@ -1,5 +1,5 @@
-//! The example of `docs/histories.md`: recording the calls of threads, and checking the history.
-//! Also the sample of `docs/first-history.md`.
+//! The example of `docs/histories/formats.md`: recording the calls of threads, and checking the
+//! history. Also the sample of `docs/histories/first-history.md`.
 
 use std::error::Error;
 use std::fs::File;
@@ -46,6 +46,6 @@ fn the_recorded_history_of_a_mutex_is_linearizable() {
 #[test]
 fn the_guide_shows_the_whole_sample_that_it_checks() {
     let sample = include_str!("../../examples/histories/timeout.jsonl");
-    let page = include_str!("../../docs/first-history.md");
+    let page = include_str!("../../docs/histories/first-history.md");
     assert!(page.contains(&format!("```json\n{sample}```")));
 }

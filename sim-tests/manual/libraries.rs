@@ -1,4 +1,4 @@
-//! The host in `docs/first-library.md`. It is that of `seedbed new --library`.
+//! The host in `docs/designs/first-library.md`. It is that of `seedbed new --library`.
 
 #[path = "../../src/seedbed/cli/new/library/stand_in.rs.txt"]
 mod stand_in;
@@ -72,7 +72,7 @@ fn the_host_keeps_one_token_unless_it_forgets() {
     assert!(report.contains("n1.has_token: false -> true"), "{report}");
 
     // The guide's listing has these steps. `...` stands for the rest of a step.
-    let guide = include_str!("../../docs/first-library.md");
+    let guide = include_str!("../../docs/designs/first-library.md");
     let listing = guide.split("```").find_map(|block| block.strip_prefix("text\n"));
     let without_spaces = |text: &str| String::from_iter(text.split_whitespace());
     for shown in listing.expect("the guide has a listing").lines().flat_map(|it| it.split("...")) {

@@ -1,4 +1,4 @@
-//! The examples of `docs/model-checking.md` and `docs/large-searches.md`.
+//! The examples of `docs/designs/model-checking.md` and `docs/designs/large-searches.md`.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! The examples of `docs/protocols.md` and `docs/scenarios.md`, with tests of what those pages say.
+//! The examples of `docs/designs/protocols.md` and `docs/designs/scenarios.md`, with tests of what
+//! those pages say.
 
 use std::collections::{BTreeMap, BTreeSet};
 

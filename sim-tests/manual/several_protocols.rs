@@ -1,4 +1,4 @@
-//! The list of two protocols in `docs/scenarios.md`.
+//! The list of two protocols in `docs/designs/scenarios.md`.
 
 use seedbed::scenario::{AnyScenario, any};
 

@@ -1,4 +1,4 @@
-//! The examples of `docs/simulation.md` and `docs/schedules.md`.
+//! The examples of `docs/designs/simulation.md` and `docs/designs/fault-schedules.md`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The examples of `docs/stateright.md`.
+//! The examples of `docs/designs/stateright.md`.
 
 use std::borrow::Cow;
 

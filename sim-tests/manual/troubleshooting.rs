@@ -1,13 +1,13 @@
-//! The pages on troubleshooting quote messages that the code has.
+//! The page on troubleshooting quotes messages that the code has.
 //!
-//! Each line of a block of text on these pages is a message, in which `...` stands for a variable
+//! Each line of a block of text on that page is a message, in which `...` stands for a variable
 //! part.
 
 use std::path::Path;
 
 use crate::house::sources;
 
-const PAGES: [&str; 2] = ["docs/troubleshooting.md", "docs/troubleshooting-protocols.md"];
+const PAGE: &str = "docs/workflow/troubleshooting.md";
 
 /// Whether a file belongs to a test, which may still have a message that the product has lost.
 fn is_test(path: &Path) -> bool {
@@ -46,13 +46,11 @@ fn every_quoted_message_is_in_the_code() {
     let product = files.filter(|(path, _)| !is_test(path));
     let code: Vec<String> = product.map(|(_, text)| in_one_line(&text)).collect();
     let is_in_code = |fragment: &str| code.iter().any(|file| file.contains(fragment));
-    for name in PAGES {
-        let page = std::fs::read_to_string(crate::root().join(name)).expect("it can be read");
-        let quoted = fragments(&page);
-        assert!(quoted.len() > 20, "{name} has only {} fragments of messages", quoted.len());
-        for fragment in quoted {
-            assert!(is_in_code(fragment), "{name}: no source file has `{fragment}`");
-        }
+    let page = std::fs::read_to_string(crate::root().join(PAGE)).expect("it can be read");
+    let quoted = fragments(&page);
+    assert!(quoted.len() > 40, "{PAGE} has only {} fragments of messages", quoted.len());
+    for fragment in quoted {
+        assert!(is_in_code(fragment), "{PAGE}: no source file has `{fragment}`");
     }
     assert!(!is_in_code("the supervisor needs a cup of tea"));
 }

@@ -77,7 +77,9 @@ impl Display for Cause {
                 f,
                 "{UNKNOWN}. It has a loop without a system call, which is far slower than natively"
             ),
-            Cause::Unknown => write!(f, "{UNKNOWN}. docs/existing-tests.md says what a test sees"),
+            Cause::Unknown => {
+                write!(f, "{UNKNOWN}. docs/reference/existing-tests.md says what a test sees")
+            }
         }
     }
 }

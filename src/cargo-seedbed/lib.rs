@@ -1,5 +1,5 @@
 //! Runs existing tests under seeds, without an edit. This is `cargo seedbed test`, and
-//! `seedbed stress` for any one command. `docs/flaky-tests.md` is their guide.
+//! `seedbed stress` for any one command. `docs/unchanged-code/flaky-tests.md` is their guide.
 //!
 //! The library serves these two commands, and has no stable interface. Each module depends only on
 //! those above it.
@@ -106,7 +106,7 @@ fn definition() -> Command {
             "All other arguments are those of `cargo test`, such as `-p`, `--features`, `--lib` \
              and `--release`. To exclude tests, end with `-- --skip NAME`.\n\n\
              For a test in another language, use `cargo seedbed stress`. In seedbed's manual, see \
-             docs/flaky-tests.md.",
+             docs/unchanged-code/flaky-tests.md.",
         );
     let stress = stress_command()
         .help_template(with_examples(&[
@@ -115,7 +115,7 @@ fn definition() -> Command {
         ]))
         .after_help(
             "For the tests of a Rust workspace, use `cargo seedbed test`. In seedbed's manual, \
-             see docs/flaky-tests.md.",
+             see docs/unchanged-code/flaky-tests.md.",
         );
     Command::new("cargo seedbed")
         .bin_name("cargo seedbed")
@@ -129,7 +129,7 @@ fn definition() -> Command {
              its threads and its random bytes, so a failure repeats.\n\n\
              To inject crashes and partitions, use the crate seedbed-cluster or the command \
              `seedbed`, which also checks designs and recorded histories. In seedbed's manual, \
-             see docs/flaky-tests.md.",
+             see docs/unchanged-code/flaky-tests.md.",
         )
         .version(env!("CARGO_PKG_VERSION"))
         .no_binary_name(true)

@@ -46,7 +46,8 @@
 //! # Where to go next
 //!
 //! `seedbed new NAME --service` creates a crate with such a test. In the manual, which is in
-//! seedbed's repository, `docs/first-service.md` finds, reads, fixes and keeps a first bug.
+//! seedbed's repository, `docs/unchanged-code/first-service.md` finds, reads, fixes and keeps a
+//! first bug.
 //!
 //! | you want to | use |
 //! |---|---|

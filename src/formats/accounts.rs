@@ -1,5 +1,5 @@
-//! The encoding of counter and bank calls in history files. `docs/objects.md` documents it for
-//! users.
+//! The encoding of counter and bank calls in history files. `docs/histories/objects.md` documents
+//! it for users.
 
 use clojure_reader::edn::Edn;
 use seedbed_histories::object::{Bank, Counter, bank, counter};

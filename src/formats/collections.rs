@@ -1,5 +1,5 @@
 //! The encoding in history files of calls on a set that can be read as a whole, and on an unordered
-//! queue. `docs/objects.md` documents it for users.
+//! queue. `docs/histories/objects.md` documents it for users.
 
 use seedbed_histories::object::{Set, UnorderedQueue, WholeSet, unordered_queue, whole_set};
 

@@ -200,7 +200,7 @@ impl<Op: Clone, Ret: Clone> Recorded<Op, Ret> {
 
 /// An object whose calls can be read from and written to history files.
 ///
-/// `docs/objects.md` shows a complete implementation.
+/// `docs/histories/objects.md` shows a complete implementation.
 #[doc(alias("parse", "codec"))]
 pub trait Import: Object {
     /// Whether the key of an event names a part of one object. Otherwise each key is a separate

@@ -3,7 +3,7 @@
 //!
 //! An object may span several lines, and the objects may be enclosed in an array. That array may
 //! be a field of one outer object, at any depth, if no other array there looks like one of calls.
-//! `docs/histories.md` describes the fields.
+//! `docs/histories/formats.md` describes the fields.
 //!
 //! # Variations
 //!

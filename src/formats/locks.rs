@@ -1,5 +1,5 @@
 //! The encoding in history files of calls on locks with named holders and fencing tokens, and on
-//! semaphores whose calls take several permits. `docs/objects.md` documents it for users.
+//! semaphores whose calls take several permits. `docs/histories/objects.md` documents it for users.
 
 use seedbed_histories::object::lock::{Lock, Op, Permits, Ret};
 

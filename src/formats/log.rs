@@ -1,5 +1,5 @@
-//! The encoding of calls on logs, as in Jepsen's and Maelstrom's Kafka tests. `docs/objects.md`
-//! documents it for users.
+//! The encoding of calls on logs, as in Jepsen's and Maelstrom's Kafka tests.
+//! `docs/histories/objects.md` documents it for users.
 
 use clojure_reader::edn::Edn;
 use seedbed_histories::object::log::{Atom, AtomRef, Batch, Log, Op, Step};

@@ -1,5 +1,5 @@
-//! The encoding in history files of calls on a key-value store with revisions. `docs/objects.md`
-//! documents it for users.
+//! The encoding in history files of calls on a key-value store with revisions.
+//! `docs/histories/objects.md` documents it for users.
 
 use seedbed_histories::object::revisions::{Act, Op, Ret, RevisionKv};
 

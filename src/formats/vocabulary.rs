@@ -1,5 +1,5 @@
 //! The encoding of each object's calls in history files of all formats: a function, a value, and a
-//! key if the object has keys. `docs/objects.md` documents it for users.
+//! key if the object has keys. `docs/histories/objects.md` documents it for users.
 
 use seedbed_histories::object::{
     ANYONE, CasRegister, Channel, Kv, Mutex, PriorityQueue, Queue, Register, RwLock, Semaphore,

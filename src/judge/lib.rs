@@ -44,7 +44,8 @@
 //!
 //! [`judge_file`] checks a history file. [`linearizable()`] checks a [`history::History`] that is
 //! in memory, such as one from a [`history::Recorder`]. In the manual, which is in seedbed's
-//! repository, `docs/first-history.md` shows how to record a history and how to read the verdict.
+//! repository, `docs/histories/first-history.md` shows how to record a history and how to read the
+//! verdict.
 //!
 //! This crate runs no system. To get histories under faults, run your service unchanged with the
 //! crate `seedbed-cluster`, or your servers with `seedbed test`. To check a design in every

@@ -1,7 +1,8 @@
 //! Deterministic simulation of real servers, and of programs that speak the protocol of Jepsen's
 //! [Maelstrom](https://github.com/jepsen-io/maelstrom). This package has the commands
-//! `seedbed test` and `seedbed crash`, which `docs/servers.md`, `docs/programs.md` and
-//! `docs/crashes.md` describe. It has no stable interface: in a `#[test]`, use `seedbed-cluster`.
+//! `seedbed test` and `seedbed crash`, which `docs/reference/cluster-file.md`,
+//! `docs/reference/maelstrom.md` and `docs/unchanged-code/crash-safety.md` describe. It has no
+//! stable interface: in a `#[test]`, use `seedbed-cluster`.
 //!
 //! A seed becomes a *plan*: calls, faults and preemptions, each with its time. Real processes
 //! execute the plan, and the judges check the history of that *run*. Under the supervisor, a run is

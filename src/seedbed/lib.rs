@@ -68,16 +68,16 @@
 //!   choices and replies.
 //! - [`scenario::Scenario`] has a method for each setting, fault budget and kind of property, and
 //!   `check` and `simulate` to run them.
-//! - The manual is in the repository's `docs` folder. `docs/tutorial.md` builds a first protocol,
-//!   and `docs/glossary.md` explains seedbed's own words.
+//! - The manual is in the repository's `docs` folder. `docs/designs/first-protocol.md` builds a
+//!   first protocol, and `docs/reference/glossary.md` explains seedbed's own words.
 //! - The search box of this documentation also knows the field's terms: a search for *invariant*
 //!   finds `Scenario::always`.
 //!
 //! # Modules
 //!
 //! Each module depends only on those above it. The model checker and the simulator share one
-//! interpreter, which implements the rules of `docs/semantics.md`. It refers to a protocol's values
-//! by interned ids, so the engines are compiled once and not for each protocol.
+//! interpreter, which implements the rules of `docs/internals/semantics.md`. It refers to a
+//! protocol's values by interned ids, so the engines are compiled once and not for each protocol.
 //!
 //! | module | contents |
 //! |---|---|

@@ -15,7 +15,7 @@
 //! On x86-64, a node in each of these runtimes has given the same run 20 times, without special
 //! settings: Go 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 20, Deno 2.8, Bun 1.3, OpenJDK
 //! 17, .NET 10 and Erlang/OTP 29. On arm64, seedbed has run only under emulation, and its
-//! `docs/arm64.md` has the limits that differ from those below.
+//! `docs/workflow/containers-and-macs.md` has the limits that differ from those below.
 //!
 //! # Design
 //!
@@ -60,9 +60,9 @@
 //! - `rdtsc` and these instructions unblock `SIGSEGV` in a thread that blocks it. Its handler is
 //!   then lost if it has `SA_RESETHAND`, and may be lost unless the thread also blocks `SIGBUS`.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.
-//! - seedbed's `docs/system-calls.md` has the limits of each system call. Some fail with `ENOSYS`,
-//!   such as those of `io_uring`. [`Output::unsupported_call`] names such a call. Waiting in a call
-//!   that is not emulated ends in [`Failure::Blocked`].
+//! - seedbed's `docs/reference/system-calls.md` has the limits of each system call. Some fail with
+//!   `ENOSYS`, such as those of `io_uring`. [`Output::unsupported_call`] names such a call. Waiting
+//!   in a call that is not emulated ends in [`Failure::Blocked`].
 //! - Frequent system calls have their code patched. A program that checks its own code sees that,
 //!   and a bad pointer in such a call raises `SIGSEGV`, and gives no `EFAULT`.
 //! - A breakpoint or a probe for a spin resets the handler of `SIGTRAP`, if the thread blocks that.

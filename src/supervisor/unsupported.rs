@@ -28,7 +28,10 @@ impl Tracer {
     pub fn new(_: WatchdogHandle) -> io::Result<Self> {
         let need = "the supervisor needs Linux on x86-64 or arm64";
         let remedy = match cfg!(target_os = "macos") {
-            true => ". Use a container, as \"On a Mac\" in seedbed's docs/arm64.md shows",
+            true => {
+                ". Use a container, as \"On a Mac\" in seedbed's \
+                 docs/workflow/containers-and-macs.md shows"
+            }
             false => "",
         };
         Err(io::Error::new(io::ErrorKind::Unsupported, format!("{need}{remedy}")))

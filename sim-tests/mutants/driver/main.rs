@@ -2,7 +2,7 @@
 //!
 //! For each folder of `models`, the command builds one program with all mutants, and runs the
 //! correct scenarios on each mutant. It fails if a mutant is neither killed nor explained.
-//! `docs/adding-protocols.md` describes its use.
+//! `docs/internals/adding-protocols.md` describes its use.
 
 mod campaign;
 mod mutant;

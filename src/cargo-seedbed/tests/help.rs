@@ -9,7 +9,7 @@ pub fn each_help_has_examples_and_short_options_in_groups() {
     let project = Project::new();
     for command in ["cargo seedbed", "cargo seedbed test", "cargo seedbed stress"] {
         let ended = project.run(&format!("COLUMNS=100 {command} --help"));
-        let help = ended.expect(0, &["docs/flaky-tests.md"]).stdout;
+        let help = ended.expect(0, &["docs/unchanged-code/flaky-tests.md"]).stdout;
         let examples = help.split("\n\n").nth(1).unwrap_or_default();
         assert!(examples.starts_with(&format!("Examples:\n  {command} ")), "{help}");
         let mut heading = "";

@@ -2,7 +2,7 @@
 //! logs and queues. They ask for less than linearizability, and need no search.
 //!
 //! Each of these objects has a model of its own, and its own meaning of `eventual`.
-//! `docs/objects.md` defines them for users.
+//! `docs/histories/objects.md` defines them for users.
 
 pub mod bank;
 pub mod counter;

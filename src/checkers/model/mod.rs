@@ -1,7 +1,7 @@
 //! Consistency models, from linearizability to the session guarantees and release consistency.
 //!
-//! [`models`] lists all of them, and [`model_named`] finds one by name. `docs/consistency.md`
-//! describes each model.
+//! [`models`] lists all of them, and [`model_named`] finds one by name.
+//! `docs/histories/consistency-models.md` describes each model.
 //!
 //! Each model has one source file, which cites its definition, lists the models that it implies and
 //! the data that it needs, and builds its *views* of a history. The views define the model. A

@@ -1,5 +1,5 @@
 //! Import of transactional histories: Elle's events in any event format, the lines of Plume and
-//! AWDIT, and the JSON of dbcop. `docs/transactions.md` describes the formats.
+//! AWDIT, and the JSON of dbcop. `docs/histories/transactions.md` describes the formats.
 
 use seedbed_formats::event::{Event, Kind, Process};
 use seedbed_formats::files::{Files, ImportError, Source};

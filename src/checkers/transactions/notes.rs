@@ -18,7 +18,7 @@ pub(super) fn on_options(options: &Options) -> impl Iterator<Item = String> {
 }
 
 /// Explains a violated level whose name some databases use for a weaker one. The facts are those of
-/// Martin Kleppmann's Hermitage, but for InnoDB: see `docs/transactions.md`.
+/// Martin Kleppmann's Hermitage, but for InnoDB: see `docs/histories/transactions.md`.
 pub(super) fn on_names_of_levels(violations: &Violations) -> Option<String> {
     let is_violated_by = |model: &str, first: Class| {
         let names = CYCLE_NAMES[first as usize..].as_flattened();

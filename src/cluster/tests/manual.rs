@@ -1,4 +1,4 @@
-//! The examples of `docs/services.md` and `docs/replicated-store.md`.
+//! The examples of `docs/unchanged-code/services.md` and `docs/unchanged-code/replicated-store.md`.
 #![cfg(target_os = "linux")]
 
 use std::time::Duration;

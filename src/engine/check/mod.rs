@@ -1,7 +1,7 @@
 //! Model checking: explores every interleaving of a small configuration.
 //!
 //! [`check()`] takes [`CheckOptions`] and returns a [`Checked`] with a [`Verdict`]. Most tests call
-//! it through `Scenario::check`. `docs/model-checking.md` is the manual.
+//! it through `Scenario::check`. `docs/designs/model-checking.md` is the manual.
 //!
 //! # The search
 //!

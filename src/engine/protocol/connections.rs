@@ -9,7 +9,7 @@
 //!   calls the methods of [`Sockets`] on its context. Its scenario calls
 //!   `Scenario::sockets`.
 //!
-//! `docs/connections.md` has an example, and `docs/semantics.md` has the rules.
+//! `docs/designs/connections.md` has an example, and `docs/internals/semantics.md` has the rules.
 
 mod table;
 

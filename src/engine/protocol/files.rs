@@ -6,7 +6,7 @@
 //!
 //! A crash of the process keeps the page cache. A crash that the budget `power_losses` pays for is
 //! a power loss: each operation that was not synced is kept or lost, and a write may be torn.
-//! `docs/files.md` has an example, and `docs/semantics.md` has the rules.
+//! `docs/designs/files.md` has an example, and `docs/internals/semantics.md` has the rules.
 
 mod image;
 mod operations;

@@ -15,7 +15,7 @@ use crate::world::{
 /// The settings of a scenario: its size, timing model, network and fault budgets.
 ///
 /// Durations are in time units, and the scenario decides what a unit stands for. `--set` changes
-/// these settings on the command line. `docs/settings.md` lists what each one requires.
+/// these settings on the command line. `docs/reference/settings.md` lists what each one requires.
 #[doc(alias("settings", "configuration"))]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Params {

@@ -8,7 +8,8 @@
 //! A [`Scheduler`] orders the events of the first phase. A [`Campaign`] runs seeds under all of
 //! them, for a budget of time.
 //!
-//! Most tests use the simulator through `Scenario::simulate`. `docs/simulation.md` is the manual.
+//! Most tests use the simulator through `Scenario::simulate`. `docs/designs/simulation.md` is the
+//! manual.
 //!
 //! # How faults are drawn
 //!

@@ -2,7 +2,7 @@
 //!
 //! A *world* is a configuration of a scenario, or one global state of that configuration.
 //! [`Settings`] holds its size, timing model, fault budgets and layers.
-//! All engines share this one interpreter. `docs/semantics.md` specifies its rules,
+//! All engines share this one interpreter. `docs/internals/semantics.md` specifies its rules,
 //! each with the test that fails without it.
 //!
 //! The `scenario` module re-exports the types that scenarios need. The

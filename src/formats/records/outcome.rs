@@ -43,7 +43,7 @@ impl Reads {
              reads"
         } else {
             "They are taken to have found nothing. Check in the recorder whether that value is \
-             what they returned, or only what the test expected: see docs/records.md"
+             what they returned, or only what the test expected: see docs/histories/records.md"
         };
         let warning = format!("reads have a `value`, which is ignored, and no `result`. {remedy}.");
         notes.warn(&warning, line);

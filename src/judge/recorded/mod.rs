@@ -80,7 +80,8 @@ impl Request {
         watch::watched(self, object, move |task| judge(task, number))
     }
 
-    /// Checks the history against a user-defined object. `docs/objects.md` has an example.
+    /// Checks the history against a user-defined object. `docs/histories/objects.md` has an
+    /// example.
     pub fn judge_as<O: Import>(self, name: &str, object: O) -> Result<Judgement, JudgeError> {
         let judged = watch::watched(self, name, move |task| task.judge(&object));
         judged.map(|(judgement, _)| judgement).map_err(|unjudged| unjudged.error)

@@ -290,7 +290,7 @@ fn every_litmus_file_has_the_verdicts_of_the_judges() {
     docs_say("src/judge/tests/litmus/README.md", "matrix", &matrix(&files));
 }
 
-/// What each model means, in `docs/consistency.md` as in the command's help.
+/// What each model means, in `docs/histories/consistency-models.md` as in the command's help.
 #[test]
 fn the_docs_say_what_each_model_means() {
     let cell = |parts: Vec<String>| match parts.is_empty() {
@@ -308,7 +308,7 @@ fn the_docs_say_what_each_model_means() {
         let needs = if measure.clocked { "at what time each call was made" } else { &order };
         let _ = writeln!(text, "| `{}` | {} | | {needs} |", measure.name, measure.about);
     }
-    docs_say("docs/consistency.md", "models", &text);
+    docs_say("docs/histories/consistency-models.md", "models", &text);
 }
 
 /// Compares a part of a page. With `UPDATE=1` in the environment it is rewritten.

@@ -1,4 +1,4 @@
-//! The user-defined object that `docs/objects.md` shows.
+//! The user-defined object that `docs/histories/objects.md` shows.
 
 use std::path::Path;
 
@@ -60,6 +60,6 @@ fn an_object_of_ones_own_is_judged_as_the_page_shows() {
     }
     let own = include_str!("own_object.rs");
     let own = &own[own.find("use std::path").unwrap()..own.find("#[test]").unwrap()];
-    let page = include_str!("../../../docs/objects.md");
+    let page = include_str!("../../../docs/histories/objects.md");
     assert!(page.contains(own.trim()));
 }

@@ -67,7 +67,7 @@ pub struct TestOptions {
 impl TestOptions {
     /// Adds these options to the command `test`, and all rows of the table.
     pub fn augment(command: Command) -> Command {
-        let json = "Prints one JSON object; docs/cli-test.md describes its fields";
+        let json = "Prints one JSON object; docs/reference/json.md describes its fields";
         TestOptions::augment_args(command)
             .args(table::all().map(|row| row.argument()))
             .mut_arg(table::NODE_COUNT.name, |it| it.hide(true))

@@ -1,5 +1,5 @@
 //! Deterministic simulation of real servers and their clients: `seedbed test cluster.toml`, which
-//! `docs/servers.md` describes.
+//! `docs/reference/cluster-file.md` describes.
 //!
 //! As for Maelstrom's nodes, a seed becomes a plan, and a run is a function of its plan. But the
 //! programs talk over virtual TCP, so a run records no whole messages: it has the clients' calls,
@@ -17,9 +17,9 @@
 //!   its server starts after a power loss.
 //! - One in 12 calls begins a burst of up to four simultaneous calls.
 //! - With `preemptions`, one in 3 calls does so. Each call brings preemptions at any server, as
-//!   `docs/races.md` describes. For 2 ms, that server then takes the packets together that arrive
-//!   within 0.3 ms. Without servers, the clients get the preemptions. If they have no load either,
-//!   no thread lags and no sync is slow.
+//!   `docs/unchanged-code/races.md` describes. For 2 ms, that server then takes the packets
+//!   together that arrive within 0.3 ms. Without servers, the clients get the preemptions. If they
+//!   have no load either, no thread lags and no sync is slow.
 //! - A TCP sender blocks when 128 KiB are unacknowledged. A write of up to 1,448 bytes stays whole.
 //!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
 //!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.

@@ -1,4 +1,4 @@
-//! Runs the check in a state, with the shortcuts that `docs/crash-speed.md` describes.
+//! Runs the check in a state, with the shortcuts that `docs/reference/crash-tests.md` describes.
 
 mod shortcuts;
 #[cfg(all(test, target_os = "linux"))]

@@ -1,4 +1,5 @@
-//! Crash tests of one command: `seedbed crash`, which `docs/crashes.md` describes.
+//! Crash tests of one command: `seedbed crash`, which `docs/unchanged-code/crash-safety.md`
+//! describes.
 //!
 //! The *command* stores something, and prints a line for each *promise*. It runs under the
 //! supervisor, in a copy of its folder, and stops at each point: before each system call that

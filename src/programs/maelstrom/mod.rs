@@ -1,5 +1,6 @@
 //! Deterministic simulation of programs in any language that speak the protocol of Jepsen's
-//! [Maelstrom](https://github.com/jepsen-io/maelstrom), which `docs/programs.md` describes.
+//! [Maelstrom](https://github.com/jepsen-io/maelstrom), which `docs/reference/maelstrom.md`
+//! describes.
 //!
 //! # Rules for nodes
 //!
@@ -28,7 +29,7 @@
 //!   for 0.15 ms, or for 6 to 25 ms, while the others run. Long stops take at most a tenth of a
 //!   node's time, and show in the highest latencies.
 //! - A coverage run of about 100 calls finds the points. Half of the bursts have further
-//!   preemptions, by the strategies of `docs/preemptions.md`.
+//!   preemptions, by the strategies of `docs/reference/machine.md`.
 //!   A pass says how many preemptions it had, and at how many instructions.
 //!
 //! # Traces

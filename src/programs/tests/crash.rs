@@ -80,7 +80,7 @@ pub fn report(folder: &Folder, (options, command): (&str, &str), status: i32) ->
 }
 
 fn the_guide_shows_what_is_printed() {
-    Folder::new().expect_as_on_page(include_str!("../../../docs/crashes.md"));
+    Folder::new().expect_as_on_page(include_str!("../../../docs/unchanged-code/crash-safety.md"));
 }
 
 fn each_failure_has_the_mildest_fault_that_causes_it() {

@@ -49,7 +49,7 @@ fn the_example_in_javascript() {
 
 fn the_commands_of_the_manual_print_what_it_shows() {
     let folder = Folder::new();
-    let page = include_str!("../../../docs/first-program.md");
+    let page = include_str!("../../../docs/unchanged-code/maelstrom.md");
     folder.write("ids.py", first_block(page, "python"));
     folder.expect_as_on_page(&page.replace("-- python3 ", &format!("-- '{}' ", python())));
 }

@@ -23,7 +23,7 @@ pub fn all() -> Vec<Trial> {
 }
 
 fn the_manual_shows_what_is_printed() {
-    Folder::new().expect_as_on_page(include_str!("../../../docs/temporary-files.md"));
+    Folder::new().expect_as_on_page(include_str!("../../../docs/reference/crash-tests.md"));
 }
 
 fn a_file_that_is_staged_in_tmp_is_lost() {

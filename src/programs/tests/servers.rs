@@ -106,9 +106,9 @@ fn the_start_works() {
 
 fn nightly_the_page_on_real_servers_shows_what_is_printed() {
     let folder = Folder::new();
-    let page = include_str!("../../../docs/first-cluster.md");
+    let page = include_str!("../../../docs/unchanged-code/real-servers.md");
     folder.expect_as_on_page(page);
     let file = folder.read("store/cluster.toml");
     assert!(file.contains(first_block(page, "toml")), "the guide's file is no excerpt of {file}");
-    Folder::new().expect_as_on_page(include_str!("../../../docs/regressions.md"));
+    Folder::new().expect_as_on_page(include_str!("../../../docs/workflow/keep-a-failure.md"));
 }

@@ -18,8 +18,8 @@
 //! a quorum. [`Either`] is a service with two kinds of server. [`Connection::spawn`] starts a
 //! background task. [`Over`] runs a recipe against another service that accepts the same requests.
 //!
-//! A recipe may retry forever after timeouts, and `check` still terminates: `docs/semantics.md`
-//! explains how, in the section *Client programs*.
+//! A recipe may retry forever after timeouts, and `check` still terminates:
+//! `docs/internals/semantics.md` explains how, in the section *Client programs*.
 //!
 //! A recipe must be deterministic: given the same responses, it must make the same requests. So it
 //! must not read a clock or draw random numbers. If a re-execution diverges from the log, the

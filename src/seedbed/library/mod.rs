@@ -5,8 +5,9 @@
 //! the model checker its state is the sequence of its inputs since its boot, and the node is
 //! rebuilt from them. A simulation keeps the live node.
 //!
-//! `docs/first-library.md` has an example, and `docs/libraries.md` explains the choice of an
-//! [`Identity`], as in `.schedule(|schedule| schedule.identity(Identity::CompleteView))`.
+//! `docs/designs/first-library.md` has an example, and `docs/designs/libraries.md` explains the
+//! choice of an [`Identity`], as in
+//! `.schedule(|schedule| schedule.identity(Identity::CompleteView))`.
 //!
 //! # The default search
 //!

@@ -2,7 +2,7 @@
 //!
 //! The real directory acts as the page cache: a program changes it at once, and reads from it. The
 //! disk keeps an undo log of the operations that are not synced. A power loss undoes them, and
-//! repeats those that the seed keeps, by the rules of `docs/disk.md`.
+//! repeats those that the seed keeps, by the rules of `docs/reference/disk.md`.
 //!
 //! `recorder` decides what is logged, and `log` what is durable. `outcome` and `writeback` draw the
 //! crash outcome of each unsynced operation. `contents` rewrites files, and `names` rewrites

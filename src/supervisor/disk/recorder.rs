@@ -121,8 +121,8 @@ impl Recorder {
         self.log.model = self.log.model.with_sectors();
     }
 
-    /// Whether the disk follows `docs/disk.md`. That of an older trace keeps its points, its errors
-    /// and its reports.
+    /// Whether the disk follows `docs/reference/disk.md`. That of an older trace keeps its points,
+    /// its errors and its reports.
     pub fn follows_linux(&self) -> bool {
         self.log.model.has_sectors()
     }

@@ -1,6 +1,6 @@
 //! Power losses on a disk to which the page cache is written back in any order.
 //!
-//! A power loss has three parts, as `docs/disk.md` explains. Some changes of metadata are
+//! A power loss has three parts, as `docs/reference/disk.md` explains. Some changes of metadata are
 //! committed. Each sector has a *version*: it holds the writes before some operation. And each
 //! write that extends its file has raised the length on the disk fully, in part, or not at all.
 

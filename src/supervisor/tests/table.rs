@@ -23,7 +23,8 @@ fn every_system_call_has_one_row_with_its_number() {
 
 #[test]
 fn the_page_of_the_manual_lists_each_call() {
-    let (path, page) = (concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/system-calls.md"), page());
+    let (path, page) =
+        (concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/system-calls.md"), page());
     let (sections, _) = page.split_once("## Calls that a device").unwrap();
     let first_cells = Vec::from_iter(sections.lines().filter_map(|line| line.split('|').nth(1)));
     for (_, name) in numbers() {

@@ -2,7 +2,8 @@
 //! are compressed or on disk.
 //!
 //! Build a [`Scale`] and pass it to [`check_with`](super::check_with). The counts, the verdict and
-//! the counterexample are those of a search in one process. `docs/large-searches.md` is the manual.
+//! the counterexample are those of a search in one process. `docs/designs/large-searches.md` is the
+//! manual.
 //!
 //! # Several processes
 //!

@@ -1,4 +1,4 @@
-//! The table of settings as text: for `--help`, and for `docs/settings.md`.
+//! The table of settings as text: for `--help`, and for `docs/reference/settings.md`.
 
 use seedbed_support::wrap::{Rules, wrapped};
 

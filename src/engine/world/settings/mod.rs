@@ -37,8 +37,8 @@ pub const USUAL_CALL_INTERVAL: RangeInclusive<u32> = 0..=4;
 
 /// All settings of a world: its size, timing model, network, fault budgets and layers.
 ///
-/// They have the names that `--set` knows, and `docs/settings.md` describes each. As text and as
-/// JSON, they are the size and each setting that differs from its default.
+/// They have the names that `--set` knows, and `docs/reference/settings.md` describes each. As text
+/// and as JSON, they are the size and each setting that differs from its default.
 ///
 /// ```
 /// use seedbed::scenario::Settings;

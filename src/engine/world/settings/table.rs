@@ -1,5 +1,5 @@
 //! The table of all settings. `--set`, the builder methods, JSON, the help texts,
-//! `docs/settings.md` and what is refused all follow from it.
+//! `docs/reference/settings.md` and what is refused all follow from it.
 
 use serde_json::Value;
 

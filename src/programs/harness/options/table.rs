@@ -221,7 +221,8 @@ pub const PARTITION_KINDS: Row = Row {
     method: "partition_kinds",
     value_type: Type::Choices(choices::<PartitionShape>),
     value_name: "KINDS",
-    help: "The kinds of partition; docs/cli-test.md describes them [default: the first four]",
+    help: "The kinds of partition; docs/reference/faults.md describes them \
+           [default: the first four]",
     set: |it, text| list(text).map(|value| it.settings.partition_kinds = value),
     ..ROW
 };

@@ -67,7 +67,7 @@ const PAGES: [Page; 20] = [
             ("new token", "a protocol, written as a state machine"),
             ("new host --library", "a host for a sans-IO library"),
         ],
-        see: "In seedbed's manual, docs/existing-code.md says which guide fits your code.",
+        see: "In seedbed's manual, docs/start/choose.md says which guide fits your code.",
         groups: &[("Templates", &["service", "cluster", "library"])],
     },
     Page {
@@ -79,8 +79,9 @@ const PAGES: [Page; 20] = [
         ],
         see: "The programs run unchanged under a supervisor, on Linux. `replay` repeats a saved \
               failure. To test a Rust service from a `#[test]`, use the crate seedbed-cluster. In \
-              seedbed's manual, see docs/first-cluster.md for servers, docs/first-program.md for \
-              Maelstrom programs, and docs/cli-test.md for details of the options.",
+              seedbed's manual, see docs/unchanged-code/real-servers.md for servers, \
+              docs/unchanged-code/maelstrom.md for Maelstrom programs, and \
+              docs/reference/command-line.md for details of the options.",
         groups: &[
             ("What to test", &["set", "availability"]),
             ("Seeds", &["seeds", "test-count", "for", "keep-going", "repeat"]),
@@ -120,7 +121,8 @@ const PAGES: [Page; 20] = [
             ("stress --keep -- ./pool.test", "keep a failure as a regression trace"),
         ],
         see: "The command runs unchanged under a supervisor, on Linux. For the tests of a Rust \
-              workspace, use `cargo seedbed test`. In seedbed's manual, see docs/flaky-tests.md.",
+              workspace, use `cargo seedbed test`. In seedbed's manual, see \
+              docs/unchanged-code/flaky-tests.md.",
         groups: &[],
     },
     Page {
@@ -132,7 +134,7 @@ const PAGES: [Page; 20] = [
         ],
         see: "The command runs unchanged under a supervisor, on Linux. For servers with clients, \
               use `test`. To crash a closure in a `#[test]`, use `CrashTest` of the crate \
-              seedbed-cluster. In seedbed's manual, see docs/crashes.md.",
+              seedbed-cluster. In seedbed's manual, see docs/unchanged-code/crash-safety.md.",
         groups: &[
             ("What to test", &["check", "setup", "folder"]),
             (
@@ -160,7 +162,7 @@ const PAGES: [Page; 20] = [
             ("list --verbose", "all scenarios"),
         ],
         see: "`check` and `simulate` take the names that this command prints. In seedbed's manual, \
-              see docs/cli.md.",
+              see docs/reference/command-line.md.",
         groups: &[("Output", &["verbose", "json"])],
     },
     Page {
@@ -171,8 +173,9 @@ const PAGES: [Page; 20] = [
             ("check NAME --set calls=3 --for 1m", "a larger search, for a minute at most"),
         ],
         see: "`simulate` tests a configuration that is too large for this search, and `replay` \
-              explains a saved counterexample. In seedbed's manual, see docs/model-checking.md, \
-              and docs/cli-options.md for details of the options.",
+              explains a saved counterexample. In seedbed's manual, see \
+              docs/designs/model-checking.md, and docs/reference/command-line.md for details of \
+              the options.",
         groups: &[
             ("What to test", &["property", "set", "from"]),
             ("Output", &["save", "html", "quiet", "json"]),
@@ -188,8 +191,8 @@ const PAGES: [Page; 20] = [
             ("simulate NAME --for 1m", "until a run fails; then shrink and save it"),
         ],
         see: "`replay` lists the run of a seed, and `check` explores every interleaving of a small \
-              configuration. In seedbed's manual, see docs/simulation.md, and docs/cli-options.md \
-              for details of the options.",
+              configuration. In seedbed's manual, see docs/designs/simulation.md, and \
+              docs/reference/command-line.md for details of the options.",
         groups: &[
             ("Seeds", &["seeds", "for", "fail-fast", "keep-going", "repeat"]),
             CONFIGURATION,
@@ -206,8 +209,8 @@ const PAGES: [Page; 20] = [
             ("judge history.edn --object list-append", "which isolation levels hold?"),
         ],
         see: "`workload` prints operations with which you can record a history of a database. In \
-              seedbed's manual, see docs/first-history.md, and docs/cli-judge.md for details of \
-              the options.",
+              seedbed's manual, see docs/histories/first-history.md, and \
+              docs/reference/command-line.md for details of the options.",
         groups: &[
             ("What to test", &["object", "model", "key-by-key", "waive", "negative-balances"]),
             ("Output", &["full", "html", "svg", "edn", "json"]),
@@ -225,7 +228,8 @@ const PAGES: [Page; 20] = [
             ("workload list-append", "1,000 transactions"),
             ("workload bank --count 200 --seed 7", "200 transfers and reads"),
         ],
-        see: "In seedbed's manual, docs/databases.md shows how to record the history for `judge`.",
+        see: "In seedbed's manual, docs/histories/databases.md shows how to record the history for \
+              `judge`.",
         groups: &[
             (
                 "The operations",
@@ -242,7 +246,8 @@ const PAGES: [Page; 20] = [
             ("replay bug.json --html bug.html", "a page that steps through it"),
         ],
         see: "`shrink` makes a trace smaller, and `export` draws it. In seedbed's manual, see \
-              docs/failures.md, and docs/cli-options.md for details of the options.",
+              docs/workflow/read-a-failure.md, and docs/reference/command-line.md for details of \
+              the options.",
         groups: &[
             ("The run of a seed", &["seed", "runner", "scheduler", "size", "set"]),
             ("What to test", &["against", "property", "within", "fail-on-violation"]),
@@ -258,8 +263,8 @@ const PAGES: [Page; 20] = [
             ("shrink bug.json --html bug.html", "also write it as a page"),
             ("shrink bug.json --max-transitions 0", "don't search for a shortest run"),
         ],
-        see: "`replay` lists the smaller run. In seedbed's manual, see docs/cli-options.md for \
-              details of the limits.",
+        see: "`replay` lists the smaller run. In seedbed's manual, see \
+              docs/reference/command-line.md for details of the limits.",
         groups: &[
             ("Output", &["out", "html", "json"]),
             ("Limits", &["seeds", "max-steps", "max-transitions", "jobs"]),
@@ -273,7 +278,7 @@ const PAGES: [Page; 20] = [
             ("explore NAME --seed 5", "the run of one seed"),
             ("explore bug.json", "a saved trace, at its last step"),
         ],
-        see: "In seedbed's manual, see docs/stateright.md.",
+        see: "In seedbed's manual, see docs/designs/stateright.md.",
         groups: &[
             ("What to open", &["set", "max-transitions"]),
             ("The run of a seed", &["seed", "no-shrink", "runner", "scheduler", "size"]),
@@ -286,7 +291,8 @@ const PAGES: [Page; 20] = [
             ("export bug.json --to text", "a diagram for the terminal"),
             ("export bug.json --to svg --out bug.svg", "a diagram in a file"),
         ],
-        see: "`replay` lists the steps of a trace. In seedbed's manual, see docs/cli.md.",
+        see: "`replay` lists the steps of a trace. In seedbed's manual, see \
+              docs/reference/command-line.md.",
         groups: &[("Output", &["to", "out", "scale"])],
     },
     Page {
@@ -297,7 +303,7 @@ const PAGES: [Page; 20] = [
             ("run NAME --json", "its results for a program"),
         ],
         see: "`check` and `simulate` each do one part of this, and print more details. In \
-              seedbed's manual, docs/cli.md lists the reports.",
+              seedbed's manual, docs/reference/command-line.md lists the reports.",
         groups: &[
             ("What to test", &["seeds", "for", "cell-seeds", "thorough"]),
             REPORTS,
@@ -311,40 +317,41 @@ const PAGES: [Page; 20] = [
             ("simulate NAME --shard 1/2", "on another"),
             ("merge shard-0-of-2.json shard-1-of-2.json", "the report of all seeds"),
         ],
-        see: "In seedbed's manual, see docs/shards.md.",
+        see: "In seedbed's manual, see docs/workflow/ci.md.",
         groups: &[("Output", &["save", "out", "no-time", "quiet", "verbose", "json"]), THREADS],
     },
     Page {
         command: "bugs",
         examples: &[("bugs", "all known bugs; writes reports/bugs.md")],
-        see: "`run` also writes this report. In seedbed's manual, docs/cli.md lists the reports.",
+        see: "`run` also writes this report. In seedbed's manual, docs/reference/command-line.md \
+              lists the reports.",
         groups: &[("What to test", &["seeds"]), REPORTS, THREADS],
     },
     Page {
         command: "models",
         examples: &[("models", "all of these protocols; writes reports/models.md")],
         see: "`judge` checks the same models on a recorded history. In seedbed's manual, see \
-              docs/consistency.md.",
+              docs/histories/consistency-models.md.",
         groups: &[REPORTS, THREADS],
     },
     Page {
         command: "cover",
         examples: &[("cover NAME --seeds 0..100", "what 100 seeds visit")],
         see: "`simulate` runs such seeds, and `check` explores the whole state space. In seedbed's \
-              manual, docs/cli.md lists the reports.",
+              manual, docs/reference/command-line.md lists the reports.",
         groups: &[("What to test", &["seeds"]), REPORTS, THREADS],
     },
     Page {
         command: "reduce",
         examples: &[("reduce NAME", "what each reduction saves for one scenario")],
         see: "`check --reduce` selects a reduction. In seedbed's manual, see \
-              docs/large-searches.md.",
+              docs/designs/large-searches.md.",
         groups: &[REPORTS, THREADS],
     },
     Page {
         command: "completions",
         examples: &[("completions bash", "the script for bash")],
-        see: "In seedbed's manual, docs/cli.md shows how to load the script.",
+        see: "In seedbed's manual, docs/reference/command-line.md shows how to load the script.",
         groups: &[],
     },
 ];

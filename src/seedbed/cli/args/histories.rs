@@ -18,7 +18,7 @@ const MEMORY_HELP: &str = "\
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = meanings())]
 #[command(mut_arg("memory", help(MEMORY_HELP)))]
-#[command(mut_arg("json", help("Prints one JSON object; docs/cli-judge.md describes its fields")))]
+#[command(mut_arg("json", help("Prints one JSON object, as in docs/reference/json.md")))]
 pub struct Judge {
     /// The files with the recorded history, or folders of them; `-` for the standard input
     #[arg(required = true)]
@@ -62,7 +62,7 @@ pub struct Judge {
     pub key_by_key: bool,
     /// The initial state, in EDN or JSON: a value for a register, a map for kv or a bank, a list
     /// for a queue, stack or set, a number for a counter, or the holder of a lock.
-    /// docs/cli-judge.md has the forms for all objects
+    /// docs/reference/command-line.md has the forms for all objects
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub initial: Option<String>,
     /// The meaning of a completed read of nil: the initial value, or an unknown one [default:

@@ -1,4 +1,5 @@
-//! A second opinion: syncs and power losses (`docs/semantics.md`, *Files*), by brute force.
+//! A second opinion: syncs and power losses (`docs/internals/semantics.md`, *Files*), by brute
+//! force.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The rules of `docs/disk.md`, each with all states that a power loss may leave.
+//! The rules of `docs/reference/disk.md`, each with all states that a power loss may leave.
 
 use std::collections::BTreeSet;
 use std::io;

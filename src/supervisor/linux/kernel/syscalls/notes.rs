@@ -186,14 +186,15 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
              the host's."),
         (Note::UntranslatedPaths,
             "A namespace does not translate the path, and no power loss undoes a change. An \
-             [existing test](test-files.md) gets `ENOSYS`."),
+             [existing test](existing-tests.md) gets `ENOSYS`."),
         (Note::OwnRoot,
             "The namespace's files, such as `/etc/hosts`, are not in the new root. The disk does \
              not follow an absolute symbolic link there, nor `/..`."),
         (Note::Inherited,
             "The user, the kernel's version and most limits are the host's. The soft limits start \
-             at 1,024 open files, 8 MB of stack and no core file. In a [container](containers.md), \
-             the supervisor takes part in some of these calls."),
+             at 1,024 open files, 8 MB of stack and no core file. In a \
+             [container](../workflow/containers-and-macs.md), the supervisor takes part in some of \
+             these calls."),
         (Note::UnixSockets,
             "Unix sockets are real. `SCM_CREDENTIALS` has a real process id, and `SO_TIMESTAMP` \
              the real time."),

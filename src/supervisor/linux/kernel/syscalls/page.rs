@@ -14,7 +14,7 @@ const INTRODUCTION: &str = "\
 
 This page says what the [supervisor](machine.md) does with each system
 call of Linux on x86-64, and with those of them that arm64 has. It is generated from
-[the table](../src/supervisor/linux/kernel/syscalls/table.rs) that also gives the seccomp filter.
+[the table](../../src/supervisor/linux/kernel/syscalls/table.rs) that also gives the seccomp filter.
 Some notes depend on whether the program has a simulated *network interface*, a simulated *disk*, or
 a *namespace*, which is its own view of paths and file metadata.
 [The last section](#calls-that-a-device-takes-first) says which programs have these devices.
@@ -28,7 +28,7 @@ const DEVICES: &str = "
 ## Calls that a device takes first
 
 A *device* is a simulated part of the machine. It handles the calls below before the rules above
-apply. The nodes of a [cluster](servers.md) have all three devices. A Maelstrom node has only a
+apply. The nodes of a [cluster](cluster-file.md) have all three devices. A Maelstrom node has only a
 disk, and only with the fault `power-loss` or `disk-error`.
 
 | device | calls |
@@ -43,7 +43,7 @@ fn names(selects: &dyn Fn(&Row) -> bool) -> String {
     if names.is_empty() { "any other".to_owned() } else { names.join(", ") }
 }
 
-/// The text of `docs/system-calls.md`.
+/// The text of `docs/reference/system-calls.md`.
 pub fn page() -> String {
     let mut page = INTRODUCTION.to_owned();
     for (heading, notes) in SECTIONS {
