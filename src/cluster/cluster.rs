@@ -78,7 +78,7 @@ impl Cluster {
     }
 
     /// A cluster of one node that runs the plain closure `main` once for each seed. This repeats a
-    /// flaky test under other orders of its threads.
+    /// flaky test under other orders of its threads. Use a few hundred seeds.
     pub fn blocking_single<T: Termination>(main: impl FnOnce() -> T + Send + 'static) -> Cluster {
         Cluster::of_one_node(|node| in_one_step(node, main))
     }
@@ -129,6 +129,7 @@ impl<O: Object> Cluster<O> {
 
     /// Like [`simulate`](Self::simulate), but no variable replaces these `seeds`, such as
     /// `[5, 1684]`. Any edit of the code may give a seed another run, so keep a failure as a trace.
+    /// The test is still vacuous unless these seeds test each of its kinds of fault.
     #[doc(alias("fixed seed", "pin a seed"))]
     #[track_caller]
     pub fn simulate_seeds(self, seeds: impl IntoIterator<Item = u64>) -> Report {

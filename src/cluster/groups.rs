@@ -104,7 +104,7 @@ pub enum OnExit {
 /// One or more servers that run the same program, for [`Cluster::server`](crate::Cluster::server).
 ///
 /// A server without a [`port`](Server::port) and a [`ready_log`](Server::ready_log) is a worker,
-/// which is ready as soon as it has started.
+/// which is ready as soon as it has started. Faults hit it like any other server.
 #[derive(Debug)]
 #[must_use = "a server does nothing until it is added to a cluster"]
 pub struct Server {
@@ -127,8 +127,9 @@ impl Server {
         self
     }
 
-    /// Sets a `text` that a server must log before it is ready for the first time. It may have
-    /// [placeholders](crate#placeholders).
+    /// Sets a `text` that a server must log before it is ready for the first time, on standard
+    /// output or standard error. It may have [placeholders](crate#placeholders). A server that also
+    /// has a [`port`](Server::port) must both log the text and listen.
     pub fn ready_log(mut self, text: impl Into<String>) -> Self {
         self.ready().log = Some(text.into());
         self
@@ -147,6 +148,9 @@ impl Server {
     }
 
     /// Lets these servers first start at this `time` after the beginning of the load.
+    ///
+    /// They join while faults strike, so their [`ready_timeout`](Server::ready_timeout) counts from
+    /// the end of the load. If shrinking cuts the load short before `time`, they join at its end.
     pub fn joins_at(mut self, time: Duration) -> Self {
         self.group.table.joins_at = Some(time.as_secs_f64());
         self

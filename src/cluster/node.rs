@@ -95,9 +95,11 @@ impl Node {
     /// Publishes a `value` for the cluster's [invariants](crate::Cluster::invariant). It replaces
     /// this server's last one, and is dropped when the server crashes or exits.
     ///
+    /// The value travels as JSON, so NaN becomes `null`, and a float can change in its last bit.
+    ///
     /// # Panics
-    /// If the value has no form in JSON, such as a map whose keys are structs, or if it is
-    /// nested more than 100 levels deep.
+    /// If the value has no form in JSON, such as a map whose keys are structs or an integer beyond
+    /// 64 bits, or if it is nested more than 100 levels deep.
     #[track_caller]
     pub fn publish(&self, value: impl Serialize) {
         let value = serde_json::to_value(value).expect("a published value must fit into JSON");

@@ -43,7 +43,8 @@ impl Report {
         }
     }
 
-    /// The verdict. A test that reads it must itself fail if it expects another.
+    /// The verdict. A test that reads it must itself fail if it expects another. Even after a
+    /// violation, seedbed then saves no trace, and its JUnit report shows a pass.
     ///
     /// # Panics
     /// In a node, if the test itself has not read this verdict before that node's cluster.

@@ -44,7 +44,8 @@ impl Script {
     }
 
     /// Kills the process of the node `name`, which stays down until [`start`](Self::start). All
-    /// that it has written survives.
+    /// that it has written survives. A crash ends a pause, so a paused node then needs only
+    /// `start`.
     pub fn crash(self, name: &str) {
         self.act(Action::Crash(name.into()));
     }

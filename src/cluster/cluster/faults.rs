@@ -13,8 +13,9 @@ use crate::tasks::{CustomFault, Leader};
 
 /// The faults.
 impl<O: Object> Cluster<O> {
-    /// Adds kinds of fault. Each kind comes and goes about once in two seconds, and some seeds
-    /// have a [long fault](Self::long_faults).
+    /// Adds kinds of fault. Each kind strikes about once in two seconds, and lasts up to two
+    /// seconds, but some seeds have a [long fault](Self::long_faults). A clock skew lasts for the
+    /// whole run.
     pub fn faults(self, faults: impl IntoIterator<Item = Fault>) -> Self {
         faults.into_iter().fold(self, |cluster, fault| match fault {
             Fault::Stop => cluster.custom_fault(CustomFault::signal("stop", "SIGTERM")),
@@ -49,6 +50,9 @@ impl<O: Object> Cluster<O> {
 
     /// Sets how many servers a pause, a crash or a power loss hits together. By default, that is
     /// any number. The three kinds choose their servers independently, and may overlap.
+    ///
+    /// A [`Target::Minority`] counts all servers that are not spared, whatever they run. A pause
+    /// and a crash that overlap can still disable a majority.
     pub fn fault_targets(self, targets: impl IntoIterator<Item = Target>) -> Self {
         let targets = targets.into_iter().map(Target::of_settings).collect();
         self.with(|it| it.settings.nemesis_targets = targets)
@@ -124,7 +128,8 @@ impl<O: Object> Cluster<O> {
     }
 
     /// Sets whether nodes see two processors, and threads are preempted, as they are by default.
-    /// Without that, a test is faster and finds few races.
+    /// Without that, each node sees one processor, and clients get steps at the same instant less
+    /// often. The test is then faster, and finds few races.
     pub fn preemptions(self, is_on: bool) -> Self {
         self.with(|it| it.file.preemptions = is_on)
     }

@@ -135,6 +135,9 @@ impl<O: Object> Cluster<O> {
 
     /// Sets the date of the nodes' wall clocks when a run begins, in UTC, such as `2030-01-31` or
     /// `2030-01-31T12:00:00Z`. The default is `2023-11-14T22:13:20Z`.
+    ///
+    /// A [setup](crate::Server::setup) sees a clock two days before that date. Files that exist
+    /// before a run show 2023-11-13 as their time of modification, even if the date is earlier.
     pub fn date(self, date: &str) -> Self {
         self.with(|it| it.file.date = Some(date.into()))
     }
