@@ -11,7 +11,7 @@ use crate::world::{Budget, Exclusion, InFlight, Links, Settings};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Assumption {
-    /// Links are FIFO.
+    /// Links are FIFO. This can't be combined with `ignored=deferred`, which needs unordered links.
     NoReordering,
     /// The network loses no message by `losses`, by a partition or by a connection that `breaks`.
     NoLoss,

@@ -20,6 +20,20 @@ impl<P: Protocol> Scenario<P> {
     /// livelock beyond the bound. If every run is cut off before the goal, a pass is vacuous.
     ///
     /// Seeds and replays ignore the bound.
+    ///
+    /// # With each kind of search
+    /// - The reduction `dead` works, except with `in_the_end` or clocks. `symmetry` works if the
+    ///   bound treats the nodes alike. All other reductions are refused, and so is subsumption.
+    /// - stateright's checker cuts off the same states, and has the same counts. Its explorer
+    ///   ignores the bound.
+    /// - The symbolic search cuts off the same states. It leaves liveness and `in_the_end` to the
+    ///   explicit search.
+    /// - The search by novelty keeps to the bound. The tries of a long check have no random runs.
+    /// - With `--checkpoint` the verdict is *incomplete*, because a checkpoint can't tell whether
+    ///   the bound has changed.
+    /// - `--collapse`, `--spill` and `--processes` work for safety. For liveness, one process needs
+    ///   the whole state graph in memory, and with several processes a livelock beyond the bound is
+    ///   only *incomplete*.
     #[doc(alias("constraint", "state constraint", "boundary", "within_boundary"))]
     pub fn bound(
         mut self,

@@ -68,7 +68,8 @@ impl<P: Protocol> Scenario<P> {
     /// In a livelock that counts, no state repeats, so the verdict is only *incomplete*. With a
     /// view it is *violated* if a real, fair run misses its goal in 100 to 1,000 repetitions of a
     /// cycle of views. That assumes that nothing which the view leaves out ends the cycle later.
-    /// Messages and timers must repeat too, except for their numbers.
+    /// Messages and timers must repeat too, except for their numbers, unless those count down. If
+    /// the view panics, the search for a cycle ends, and the report says so.
     ///
     /// Unlike TLC's `VIEW`, this merges no states, so a wrong view can't make a property hold.
     #[doc(alias("view", "abstraction", "livelock"))]

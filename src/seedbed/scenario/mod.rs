@@ -81,6 +81,10 @@ pub struct KnownBug {
 /// A scenario describes two configurations. [`check`](Self::check) model-checks the *small world*,
 /// which the builder methods set. [`simulate`](Self::simulate) runs seeds of the *large world*,
 /// which [`large`](Self::large) derives from the small one.
+///
+/// There are further ways to run a scenario. [`run`](Self::run) takes one particular order of
+/// steps, [`simulate_seeds`](Self::simulate_seeds) runs fixed seeds, and
+/// [`simulate_for`](Self::simulate_for) runs seeds for a given time.
 #[doc(alias("test case", "model", "specification"))]
 pub struct Scenario<P: Protocol> {
     /// The name, as `protocol/variant`.

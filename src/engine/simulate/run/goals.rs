@@ -15,7 +15,9 @@ pub(super) struct Followed {
     open_at: Option<(usize, Disturbances)>,
 }
 
-/// Whether a seed also searches other schedules than its own. That takes longer than most runs.
+/// Whether a seed also searches other schedules than its own. That takes longer than most runs,
+/// so only the first seeds and the audited ones do. The search starts after the run's last fault
+/// and last reply, and treats all choices as fair.
 fn searches(instance: &Instance, seed: Option<u64>) -> bool {
     seed.is_some_and(|seed| seed < SEEDS_IN_FULL || is_audited(seed))
         && instance.has_searchable_schedules()
