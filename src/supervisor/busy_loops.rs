@@ -3,7 +3,8 @@
 use crate::time::Time;
 use crate::{Failure, Site};
 
-/// The most times that one run starts again with a new loop.
+/// The most times that one run starts again with a new loop. A loop that turns out to compute
+/// counts too, and each loop counts once, however often the program executes it.
 const TRIALS_MAX: usize = 6;
 
 /// A moment in a run, which is the same each time that the run is made.

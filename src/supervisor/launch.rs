@@ -38,7 +38,9 @@ pub enum Rules {
     V5,
     /// The sixth revision. A file has one identity in a run, and sockets have the buffers, the
     /// timeouts and the options of Linux. A thread too many ends the program with
-    /// [`Failure::ThreadLimit`](crate::Failure::ThreadLimit).
+    /// [`Failure::ThreadLimit`](crate::Failure::ThreadLimit). Under the earlier revisions, each
+    /// socket buffer has 128 KiB, the timeout of a SYN doubles from the start, and almost any
+    /// option is accepted.
     V6,
 }
 

@@ -169,6 +169,9 @@ impl Examination<'_> {
     }
 
     /// The conditions of a native run of a test that `hangs` under a seed, or does not.
+    ///
+    /// The times after which that run counts as a hang grow by twice the simulated time and ten
+    /// times the real time of seed 0.
     fn conditions(&self, hangs: bool) -> Conditions {
         let baseline = &self.simulation.baseline;
         // A thread may wait for an alarm, or for a socket's timeout. A run that was given up does
@@ -211,6 +214,9 @@ impl Examination<'_> {
     }
 
     /// Searches natively for a failure of a test whose simulation has this `verdict`.
+    ///
+    /// There is no native run if seed 0 lasts a tenth of the time for the test's seeds, in
+    /// simulated time: a second by default, and 6 seconds with `--for 60s`.
     fn judge_without_failure(&mut self, verdict: &Verdict) -> Result<(), Error> {
         let case = &self.simulation.case;
         let budget = self.begin.elapsed() / NATIVE_PART;

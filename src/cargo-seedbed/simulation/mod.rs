@@ -88,6 +88,7 @@ impl Simulation {
 
     /// Whether the failed `run` of `plan` is a hang that does end within the limits. From then on,
     /// no run counts as a hang for its length.
+    /// A run that would end only beyond the limits is still reported as a hang.
     pub fn refutes_hang(&self, plan: &Plan, run: &Run) -> Result<bool, String> {
         if !run.is_given_up {
             return Ok(false);

@@ -173,6 +173,11 @@ impl PreemptionPoints {
     }
 
     /// Draws all preemptions of a node that runs one closure. They take at most the time `budget`.
+    ///
+    /// Of ten seeds, three take a rare path, and two each a neighbourhood, a random walk and PCT.
+    /// The tenth draws from all instructions by their kinds, which finds data races. Two of three
+    /// seeds also preempt threads that have just woken or started another one, and one in eight
+    /// plans a spurious wake-up.
     pub fn draw_for_run(&self, random: &mut Random, budget: Time) -> Vec<Preemption> {
         let mut all = match random.index(10) {
             0..2 => self.sync.draw(Strategy::Neighbourhood, random),
@@ -202,6 +207,9 @@ impl PreemptionPoints {
     }
 
     /// Draws the preemptions at synchronisation points that come with one call, if any do.
+    ///
+    /// Every second call gets a neighbourhood, a rare path or PCT, and one in 16 a spurious
+    /// wake-up. Besides, the plan of a cluster gives each call two preemptions of `draw_by_kind`.
     pub fn draw_for_call(&self, random: &mut Random) -> Vec<Preemption> {
         let mut all = match random.index(8) {
             _ if self.instructions.is_empty() => Vec::new(),

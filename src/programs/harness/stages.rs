@@ -1,5 +1,9 @@
 //! The stages in which a test is covered whose run has only one schedule, such as a single closure.
 //! Only a test with many seeds pays for the coverage of many schedules.
+//!
+//! The runs of the later stages have preemptions themselves. So they also find code that runs only
+//! under contention, or only if a woken thread runs first. A seed's stage depends only on its
+//! number, so a seed has the same run alone as within a range.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

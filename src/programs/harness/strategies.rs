@@ -19,12 +19,13 @@ const SMALL_OWNER: u64 = 200;
 pub enum Strategy {
     /// Up to three passes anywhere, as the priority change points of PCT.
     Pct,
-    /// A chance at each sampled pass, which gives up to 32 preemptions.
+    /// A chance at each sampled pass, which gives 4 to 32 preemptions.
     RandomWalk,
-    /// Several passes of points that use the same memory or follow each other. A race that needs
-    /// two preemptions mostly needs both in one data structure.
+    /// Two to nine passes of points that use the same memory or follow each other. A race that
+    /// needs two preemptions mostly needs both in one data structure.
     Neighbourhood,
-    /// A pass of a point that few schedules reach, with the preemptions that have led there.
+    /// A pass of a point that few schedules reach, with the preemptions that have led there, and up
+    /// to two passes of related points.
     RarePath,
 }
 
@@ -51,6 +52,10 @@ fn owner(site: &Site) -> Option<&str> {
 }
 
 /// The weight of `point`, one of `all`, among those of its owner.
+///
+/// A point weighs more if two threads use its memory, and if it is passed often. It weighs less in
+/// a function of `Arc`, or in the setup of threads. Optimised code usually inlines the functions of
+/// `Arc`, whose instructions then weigh like any others.
 fn weight(point: &SyncPoint, all: &[SyncPoint]) -> u64 {
     /// The parts of Rust's standard library that count references and set threads up.
     const BOOKKEEPING: [&str; 5] = [
@@ -169,6 +174,7 @@ impl SyncPoints {
         };
         let (preemption, causes) = self.draw_pass(first, random);
         let mut all = vec![preemption];
+        // A point may be reached only after the preemptions that its coverage run had before it.
         if strategy == Strategy::RarePath || random.one_in(3) {
             all.extend_from_slice(causes);
         }

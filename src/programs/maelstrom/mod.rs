@@ -29,7 +29,7 @@
 //!   for 0.15 ms, or for 6 to 25 ms, while the others run. Long stops take at most a tenth of a
 //!   node's time, and show in the highest latencies.
 //! - A coverage run of about 100 calls finds the points. Half of the bursts have further
-//!   preemptions, by the strategies of `docs/reference/machine.md`.
+//!   preemptions, by the strategies of `harness/strategies.rs`.
 //!   A pass says how many preemptions it had, and at how many instructions.
 //!
 //! # Traces

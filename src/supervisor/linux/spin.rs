@@ -7,6 +7,7 @@
 //!
 //! A cycle may take a lock to read its condition, and no other thread could change that if the
 //! thread were left with the lock. So the least state is one of those in which locks seem free.
+//! A semaphore is not recognised as such a lock, so the thread may be left with it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

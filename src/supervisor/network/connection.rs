@@ -15,6 +15,8 @@ const SEQUENCE_RATE: u64 = 1 << 12;
 /// The nanoseconds, 26 days, after which initial sequence numbers begin again, so that none
 /// overflows.
 const SEQUENCE_PERIOD: u64 = 1 << 51;
+/// The first timeout of a SYN. By default, a SYN is repeated after 1, 2, 3, 4, 5, 7, 11, 19, 35 and
+/// 67 seconds, and `connect` fails after 131.
 const SYN_TIMEOUT: Time = SECOND;
 pub(crate) const SYN_RETRIES: u32 = 6;
 const SYN_ACK_RETRIES: u32 = 5;

@@ -23,7 +23,9 @@ use crate::{Failure, Site, SiteKind};
 
 /// The number of single steps in which a loop is looked for.
 const PROBE_STEPS: u32 = 8_000;
-/// The fewest iterations within these steps by which a loop is recognised.
+/// The fewest iterations within these steps by which a loop is recognised. So an iteration may have
+/// about 2,600 instructions. Of a longer loop, an inner loop may get the time slices instead. That
+/// helps only if the outer loop ends before the inner one is taken to compute.
 const ITERATIONS_MIN: u32 = 3;
 /// The CPU time without a system call after which a thread is suspected of a busy loop.
 const LOOP_TIME: Duration = Duration::from_millis(300);

@@ -1,5 +1,10 @@
 //! Notes how a program changes files, for their virtual times and inode numbers, and for the record
 //! of what it writes outside its folders.
+//!
+//! For an existing test, a file is changed if the test creates, writes, truncates, renames or
+//! removes it, sets its mode, owner, times, flags or an extended attribute, or makes a hard link to
+//! it. It is also changed if the test opens it for writing and maps it with `MAP_SHARED`, even if
+//! that mapping is read-only at first.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::fs;

@@ -23,7 +23,9 @@ const SLICE_CALLS: u32 = 200;
 const BRIEF_WAITS_MAX: u32 = 16;
 /// The longest preemption that can end within its step.
 const BRIEF_PREEMPTION: Time = BRIEF_WAIT.times(2);
-/// The number of empty polls without a wait beyond which a thread is taken to poll busily.
+/// The number of empty polls without a wait beyond which a thread is taken to poll busily. A poll,
+/// such as a yield, takes only microseconds, so without pauses very many would be needed before the
+/// clock reached another thread's timer.
 const EMPTY_POLLS_MAX: u64 = 1000;
 /// The number of short sleeps in a row beyond which a thread is taken to poll busily.
 const SHORT_SLEEPS_MAX: u32 = 100;
@@ -38,14 +40,16 @@ const OVERSLEEP: Time = MILLISECOND.times(10);
 const BURST_MAX: u64 = 4;
 /// With `poll_bursts_grow`, that number doubles with each `BURST_DOUBLING` without input or output,
 /// until the thread has made `BOUNDED_POLLS_MAX` polls. So a loop that merely yields in each of
-/// many rounds ends within seconds, and is not taken for a hang.
+/// many rounds ends within seconds, and is not taken for a hang. These polls take about 12
+/// simulated seconds, and the thread then gets 80 in a second.
 const BURST_DOUBLING: Time = MILLISECOND.times(1_000);
 const BOUNDED_POLLS_MAX: u64 = 100_000;
 const PAUSE_MIN: Time = MILLISECOND;
 const PAUSE_MAX: Time = MILLISECOND.times(50);
 /// The number of iterations of a busy loop in one time slice.
 const SLICE_ITERATIONS: u32 = 16;
-/// The number of such time slices in a row after which the loop is taken to compute.
+/// The number of such time slices in a row after which the loop is taken to compute. They have
+/// 9,600 iterations, and their pauses take about 12 simulated seconds.
 const LOOP_SLICES_MAX: u32 = 600;
 /// After the nth of these time slices, the thread stands still for n times `LOOP_DELAY`, so that
 /// the sleeps of other threads end.

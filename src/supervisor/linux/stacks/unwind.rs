@@ -8,6 +8,7 @@ use crate::linux::arch::frames::{
     self, FRAME_POINTER, Frame, PROGRAM_COUNTER, RETURN_ADDRESS, STACK_POINTER,
 };
 
+/// The most frames of a stack that are unwound.
 const FRAMES_MAX: usize = 256;
 const WORD: u64 = 8;
 /// The most words that the vDSO or a stub of the linker has on the stack, with its return address.

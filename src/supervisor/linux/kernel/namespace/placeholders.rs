@@ -3,6 +3,8 @@
 //! A *placeholder* has the metadata and the length of the host's file, and is never open for
 //! writing. The tracer answers a read of it from the host's file. Before any other use of its
 //! contents, and before any change, the tracer *fills* it in place, so its identity stays.
+//! Such uses are a mapping, a watch and calls such as `copy_file_range`. Programs and libraries run
+//! from the host's files, and so fill nothing.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::fs;

@@ -63,6 +63,8 @@ fn number(default: i32, range: RangeInclusive<i32>) -> Support {
 fn of_any_socket(protocol: Transport, name: i32) -> Option<Support> {
     Some(match name {
         SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_LINGER => Support::Shared,
+        // Nothing can be broadcast, but runtimes such as Go's set `SO_BROADCAST` on each UDP
+        // socket.
         SO_SNDBUF | SO_RCVBUF | SO_RCVTIMEO | SO_SNDTIMEO | SO_BROADCAST | SO_BINDTODEVICE => {
             Support::Own
         }
