@@ -1,4 +1,20 @@
 //! The property that a cluster serves its clients once its faults have ended.
+//!
+//! # Clients with their own history
+//!
+//! seedbed can't repeat the calls of such a client, so it judges them by the four rules of
+//! `docs/reference/client-protocol.md`. Their recovery normally begins when the last fault ends. It
+//! begins later after a *slow restart*, when a server gets ready after more than half of the
+//! `recovery`, or if the `command` or the `undo` of a user's fault outlasts the load.
+//!
+//! The client knows of neither delay, and may give up too early. So if its calls break a rule for
+//! the normal recovery, but none for the later one, the run is only vacuous. For example, the
+//! faults end at 5 s, `recovery` is 10, a server gets ready at 18 s, and all calls fail from 5 s
+//! on. If the last one fails at 22 s, the run is vacuous. If calls still fail after 28 s, it is a
+//! violation.
+//!
+//! A client whose last call fails before the normal recovery is over breaks no rule. If it has made
+//! final calls, and none has succeeded, the run is vacuous.
 
 use std::collections::BTreeMap;
 

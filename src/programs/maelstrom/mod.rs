@@ -28,8 +28,9 @@
 //! - With each call of a burst, the seed draws a preemption point. A thread that reaches it stops
 //!   for 0.15 ms, or for 6 to 25 ms, while the others run. Long stops take at most a tenth of a
 //!   node's time, and show in the highest latencies.
-//! - A coverage run of about 100 calls finds the points. Half of the bursts have further
-//!   preemptions, by the strategies of `harness/strategies.rs`.
+//! - A coverage run of about 100 calls finds the points, in the code that the first three nodes
+//!   execute. Seeds that preempt only before a `write` need no such run.
+//! - Half of the bursts have further preemptions, by the strategies of `harness/strategies.rs`.
 //!   A pass says how many preemptions it had, and at how many instructions.
 //!
 //! # Traces
