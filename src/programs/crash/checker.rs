@@ -1,4 +1,36 @@
 //! Runs the check in a state, with the shortcuts that `docs/reference/crash-tests.md` describes.
+//!
+//! # Cloned starts
+//!
+//! If two runs of the check begin alike, the supervisor copies the second, with all its processes
+//! and threads, near the end of their common part. A later check starts as a clone of this paused
+//! *zygote* if all that the zygote has read is the same in its state. If cloning fails, the check
+//! starts from its beginning.
+//!
+//! The manual lists what must not precede a zygote. A mutex does not count as a lock there. A TCP
+//! or UDP socket counts even once it is closed, but a Unix socket that the check has only tried to
+//! connect, and has then closed, does not.
+//!
+//! # Skipped checks
+//!
+//! A check is skipped if an earlier one has passed, and the two states agree in all of these:
+//!
+//! - the promises;
+//! - the names, links, sizes, modes, owners and extended attributes of all files;
+//! - the modification time of each file whose metadata the earlier check has asked for;
+//! - each byte that the earlier check has read before it overwrote that byte. The supervisor can't
+//!   see which bytes of a mapping are read, so a mapped file counts as read in full.
+//!
+//! A failure is never reused. Nor is the pass of a check that has read something that the
+//! supervisor does not record: holes by `SEEK_HOLE`, an `ioctl` of the file system, or a file that
+//! does not fit into the 32 MiB that are copied of a state.
+//!
+//! # When the shortcuts end
+//!
+//! Both shortcuts assume that the host's files don't change. They are off for the rest of a test
+//! once a check writes such a file, or reads one that the command changes. A device such as
+//! `/dev/null` does not count, nor does a change of a mode, an owner or a time. They also end if
+//! one of the skippable checks that run as a sample fails.
 
 mod shortcuts;
 #[cfg(all(test, target_os = "linux"))]

@@ -1,5 +1,9 @@
 //! The promises of a run, and whether they seem to be buffered. A promise that waits in a buffer
 //! reaches the check only after the faults that could break it.
+//!
+//! The N promises of one write seem to belong to separate commits if the command has synced one
+//! file more than N/2 times since its previous promise. If it has synced nothing since then, its
+//! most repeated change of a file counts instead.
 
 use std::collections::BTreeMap;
 

@@ -134,6 +134,10 @@ impl Writeback {
     }
 
     /// The outcomes that a search tries, besides keeping all. `seed` decides some of them.
+    ///
+    /// They keep nothing, only metadata, or only data. For each operation that is singled out, they
+    /// keep only those before it, only that one, or all but that one, as far as the rules allow.
+    /// The rest tear the last of these operations, are random, or keep only one file system.
     pub fn to_try(&self, seed: u64) -> Vec<Vec<CrashOutcome>> {
         let (mut rng, operations) = (SeededRng::new(seed), &self.operations);
         let mut all = Vec::from(self.extremes());
