@@ -2,7 +2,8 @@
 //! events.
 //!
 //! An object may span several lines, and the objects may be enclosed in an array. That array may
-//! be a field of one outer object, at any depth, if no other array there looks like one of calls.
+//! be a field of one outer object, at any depth, if no other array there looks like one of calls,
+//! and no call stands beside it. The output names the ignored fields, lists of objects first.
 //! `docs/histories/formats.md` describes the fields.
 //!
 //! # Variations
@@ -20,7 +21,11 @@
 //! - A read or a `cas` of the type `fail` or `info` has found no key if a status, an error or its
 //!   `value` says so, as `not-found` does. So has a read of the type `ok` with such a field and no
 //!   value. No model holds if such a field only suggests a missing key, or if the status of such a
-//!   failure is not understood.
+//!   failure is not understood. 404, the error `nil` and `"found":false` are such suggestions, but
+//!   a field like `found` does not count beside a known failure, such as a timeout.
+//! - The events of some processes are shown as faults: those of `nemesis`, and of a named process
+//!   that has only faults, such as `kill` or `start-partition`. With a warning, so are those of a
+//!   named process that has only `info` events that are no operations of the object.
 //! - Each other field of a client's events is named once, except for errors and for Jepsen's
 //!   `debug`, `sub-via`, `poll-ms` and `abort?`.
 //! - A repeated field is an error. So is a field that looks like a misspelling of a missing

@@ -29,7 +29,8 @@
 //! - A result that `--fields` declares as `missing` or `unknown` says nothing about other results.
 //!   A write that returns the `missing` one has returned nothing.
 //! - An `ok` of `--fields` that only states the success of attempts does not apply to other calls,
-//!   unless its field has a name such as `status`. A failure such as `timeout` always counts.
+//!   unless its field has a name such as `status`. For example, with `ok=swapped`, `false` in a
+//!   `put` is ignored if only a `cas` ever has `true`. A failure such as `timeout` always counts.
 //! - If `--fields` names a `result` in which an update has nothing, or its argument, the update
 //!   keeps its result in the default field.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
@@ -47,16 +48,21 @@
 //!   or from a value such as `"1.5ms"`. If neither has a unit, they have the same.
 //! - A `return` is converted if `--fields` or the names give it another unit than `call`.
 //! - A time or a duration may have an exponent. If it then omits digits, as `2E+03` does, it causes
-//!   a warning. From `E+09` on, that is taken for a spreadsheet's rounding, and is an error.
+//!   a warning. From `E+09` on, that is taken for a spreadsheet's rounding, and is an error. As a
+//!   number in JSON, such a timestamp needs ten digits.
+//! - If the calls of one client overlap, all calls are given to new processes. The output names
+//!   each field that has no role.
 //! - Mapping a role to a field that no record has is an error, or a warning if the role is
 //!   optional.
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,
 //!   `true`, `false`, `null`, or a list or object in JSON is that value, and any other is a text.
-//!   `NULL` and `\N` count as empty.
+//!   `NULL` and `\N` count as empty, even in quotes. A row with too few cells is an error, and so
+//!   are vertical bars between cells.
 //! - A row that begins with `#`, `//` or `--` is a comment, unless it has the time of a call, or
-//!   all cells and an operation such as `get`.
+//!   all cells and an operation such as `get`. Such a call causes a warning.
 //! - Spaces around cells are removed if an operation has some, if one follows each delimiter of a
-//!   row, or if they align the first rows with the header.
+//!   row, or if they align the first rows with the header. Spaces within quotes are then kept only
+//!   if a space precedes the opening quote. Otherwise spaces belong to the key or the value.
 //! - A key with a dot is a text, and so is such a value of a `kv`. But its value `1.0`, as pandas
 //!   writes it, is `1`, unless the history writes both, or appends other texts with dots.
 

@@ -7,7 +7,8 @@
 //! A read's bounds are the least and the greatest such sum, also with negative adds. A final read
 //! must be exactly the sum of all acknowledged adds and some of unknown outcome. Those may take
 //! effect at any time, so final reads may differ, but a later one only in a direction in which such
-//! an add leads. If there are too many sums to list, the verdict is *unknown*.
+//! an add leads. If there are too many sums to list, the verdict is *unknown*. That takes dozens of
+//! large adds with unknown outcomes.
 
 use seedbed_histories::history::{Call, History};
 use seedbed_histories::object::summing_counter::{Op, SummingCounter};

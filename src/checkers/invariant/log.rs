@@ -3,7 +3,8 @@
 //!
 //! Offsets may have gaps. So an offset only counts as skipped if a send or a poll shows that it
 //! holds a message. A poll may only return committed messages, so its records count whatever the
-//! outcome of its call. The offsets of a send count if its call is known to have committed.
+//! outcome of its call. The offsets of a send count if its call is known to have committed. The
+//! sends of transactions may interleave.
 //!
 //! Each key is a log. The anomalies are:
 //!

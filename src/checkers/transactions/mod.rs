@@ -28,8 +28,8 @@
 //!   its invocation, if those only write. A transaction with an unknown outcome has those of its
 //!   invocation, unless its `info` event names further writes.
 //! - Transactions need no `:process` if none of them are concurrent, or if only their completions
-//!   are recorded. A call that is no transaction, such as `:f :create-table`, is skipped with a
-//!   note.
+//!   are recorded. Each completion is then a session of its own. A call that is no transaction,
+//!   such as `:f :create-table`, is skipped with a note.
 //! - If registers have a declared initial value, a read of `nil` is a `garbage-read`.
 //! - The numbers of AWDIT and dbcop may be unsigned 64-bit integers. In a dbcop file that has reads
 //!   of `null`, a written 0 is not the initial value.

@@ -4,7 +4,8 @@
 //! from one key to the next that a session uses, a contradiction lies within one strongly connected
 //! component: the orders that explain the components can be concatenated in topological order. So
 //! each component is a group. If sessions never return to an earlier key, as in a test with
-//! `jepsen.independent`, no keys need to be checked together.
+//! `jepsen.independent`, no keys need to be checked together. If the check of a group reaches a
+//! limit, the verdict is *unknown*.
 
 use std::iter;
 use std::time::Instant;
