@@ -1,4 +1,4 @@
-//! Trace files. `docs/workflow/trace-viewer.md` describes their format.
+//! Trace files. `docs/reference/json.md` describes their format.
 
 use std::path::Path;
 

@@ -86,7 +86,8 @@ pub trait Protocol: Debug + Hash + Sized + 'static {
     /// the same role, they are numbered: `client 1`, `client 2`.
     ///
     /// By default a node has no role, and is shown by its identifier, such as `n0`.
-    /// `Scenario::node_names` overrides this function.
+    /// `Scenario::node_names` overrides this function. A node's name also replaces its identifier
+    /// inside values and in the reasons of violations, except in double quotes.
     fn node_role(_node: NodeId, _config: &Self::Config) -> Option<&'static str> {
         None
     }

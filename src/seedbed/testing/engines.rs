@@ -16,7 +16,7 @@ use crate::world::Settings;
 use super::report::{Report, Source, Verdict};
 use super::requested;
 
-/// The maximum number of states in the check of each other property after a violation.
+/// The maximum number of transitions in the check of each other property after a violation.
 const OTHER_STATES_MAX: usize = 20_000;
 
 /// The most fixed seeds that a report names.

@@ -23,7 +23,8 @@
 //! The JUnit file has the test cases of every list of scenarios, and one for every `assert_` call
 //! on a report. All tests of one run of `cargo test` or `cargo nextest` add to the same file, and
 //! the next run starts a new one. A test that was killed appears as an error. A relative path
-//! begins at the root of the workspace, so its packages share one file.
+//! begins at the root of the workspace, so its packages share one file. The class of a test case is
+//! its `#[test]` function. A name that repeats within a class gets a number: `token check (2)`.
 
 mod assignment;
 mod claims;

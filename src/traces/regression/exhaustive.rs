@@ -3,6 +3,9 @@
 //! Each client makes its saved calls, in any order with the steps of others. Then it makes any
 //! further calls that the trace's world has. A run has at most as many faults of each kind as the
 //! trace, at any node and any time, because an edit may have moved the bug to another node or link.
+//!
+//! Besides the limits below, the search is bounded by the outcomes of one step's choices
+//! (`OUTCOMES_MAX`), and by the calls of eager clients (`has_long_eager_chains`).
 
 use std::sync::Arc;
 
