@@ -1,6 +1,8 @@
 //! The processor arm64, which Rust and ELF call AArch64.
 //!
-//! It lacks three gains in speed that x86-64 has: the shim, displaced stepping and zygotes.
+//! It lacks three gains in speed that x86-64 has: the shim, displaced stepping and zygotes. So
+//! frequent system calls are not patched, a step over a breakpoint takes more stops, and the checks
+//! of a crash test are not cloned.
 
 mod calls;
 mod code;

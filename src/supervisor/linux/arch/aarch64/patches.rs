@@ -3,7 +3,8 @@
 //!
 //! Linux traps the counter only since 6.12, and random numbers never. So these instructions are
 //! replaced when a file is mapped, by undefined ones that raise `SIGILL`. Each aligned word in a
-//! section of code is taken for an instruction.
+//! section of code is taken for an instruction, so about one in 27 million random constants there
+//! is patched too. The file on disk does not change.
 //!
 //! The C library's call of `clone3` is patched in the same way. Docker's filter refuses that call
 //! before the tracer sees it, so it would take virtual time only outside a container.
