@@ -1,4 +1,4 @@
-//! The examples of `docs/designs/model-checking.md` and `docs/designs/large-searches.md`.
+//! The examples of `docs/designs/deep-bugs.md` and `docs/designs/large-searches.md`.
 
 use std::collections::BTreeSet;
 

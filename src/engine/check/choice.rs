@@ -5,6 +5,11 @@
 //! the end may be near. An attempt gets a small share of the work so far, and more for each state
 //! that it finds. All work is counted, so the choice is the same on any machine, and with any
 //! number of threads, unless memory runs short.
+//!
+//! While the levels shrink, an attempt waits for up to `GROWTH` times the transitions. It goes on
+//! as long as it finds states faster than the explicit search would. A last attempt follows if the
+//! explicit search runs out of transitions or memory. The counterexample of an attempt is reported
+//! only if the explicit search finds none.
 
 use std::cell::{Cell, RefCell};
 use std::time::Instant;

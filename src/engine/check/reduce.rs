@@ -6,6 +6,10 @@
 //! The searches of FIFO links with retransmissions use no reduction. With a declared bound, only
 //! dead messages and symmetry are possible, and the search tests that the bound is symmetric.
 //!
+//! The arguments for soundness are in the source of the modules `canonical` and `por`, and of their
+//! submodules. `seedbed reduce` tests them: it compares each scenario's reduced searches with its
+//! full search, and fails if the verdict, the trace or the marks differ.
+//!
 //! # Dead messages and equal partitions
 //!
 //! A message is *dead* if its receiver ignores it now and in every later state. The search drops

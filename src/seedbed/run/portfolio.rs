@@ -2,6 +2,9 @@
 //! bugs sooner, and a search for runs that miss a goal, which needs no finite state space.
 //!
 //! The budgets of the tries are counted in transitions, and `try_schedule` says when they run.
+//! There is no last try if time or memory has run out. `seedbed check`, `Scenario::check` and
+//! `TestOptions` make tries, but other commands, such as `explore`, don't. If `ulimit -v` is below
+//! 1 GB, a try leaves out its seeds.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -82,6 +82,16 @@
 //! The engine can't see what a property reads, so it evaluates each property once per state.
 //! [`Actors::reads_history`] declares that a property reads only the history, and that property is
 //! then evaluated once per distinct history.
+//!
+//! # Differences from stateright's checker
+//!
+//! - Boundaries and all three kinds of property are supported, but symmetry reduction and visitors
+//!   are not. Types need the same traits, and the history also needs `PartialEq`.
+//! - A counterexample to `eventually` ends in a weakly fair cycle, or in a state where only losses
+//!   and crashes are enabled. A timer that is set again and again need not fire.
+//! - A search that has stopped early never passes, and the result's `incomplete` has the reason.
+//! - Handlers that are not pure are reported, and so are types whose `Eq` and `Hash` disagree, and
+//!   values that are not equal to themselves.
 
 mod eventually;
 mod interner;

@@ -10,6 +10,12 @@
 //! listing. stateright's page would ask for each state of a path in turn, and its server would
 //! replay the path for every step that is enabled in that state.
 //!
+//! A state's tree highlights what the selected step has changed. If the trees don't fit, each
+//! unchanged node is folded into one line, which a click opens. A property is *Not searched yet*
+//! until stateright's search starts, and *Incomplete* if that is stopped without a counterexample.
+//! A stopped search uses no CPU time. If the opened run violates a property that this search can't
+//! check, the page lists that run as the counterexample.
+//!
 //! The explorer reads its page from the folder `ui` in the working directory, if there is one, so a
 //! project's own `ui/app.js` would replace stateright's. The proxy therefore fetches these files
 //! once, while the working directory is an empty folder.

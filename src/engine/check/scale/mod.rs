@@ -25,7 +25,8 @@
 //!
 //! So every rebuild that changes the executable makes a checkpoint stale. The files have format
 //! version 4, and those of version 3 are stale. Liveness properties are checked after the last
-//! level, so no level depends on them.
+//! level, so no level depends on them. The further search for a property with assumptions runs in
+//! memory, and is not saved.
 //!
 //! # States on disk
 //!

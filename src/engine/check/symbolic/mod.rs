@@ -7,6 +7,14 @@
 //! The states are those of the world, without any reduction but the merging of histories. Where it
 //! matters how runs end, the search takes every delivery that the receiver ignores. The explicit
 //! search takes one only if the receiver might react to it now or after the next step.
+//!
+//! The search judges the states with the same faults, calls and time together, when it has found
+//! all of them. `breadth_first` finds violations of safety near the start if they have no end.
+//!
+//! Both searches learn their steps from one interpreter. After each proof, that interpreter audits
+//! a sample of the diagram's states: they must violate nothing, and the diagram must have all their
+//! successors. `sim-tests/both_searches.rs` compares the verdicts and the counts of the two
+//! searches, on the included protocols and on random ones.
 
 // Each module uses only those below it in this list:
 //
