@@ -164,6 +164,7 @@ pub(super) struct Kernel {
     clock: Clock,
     shim: Shim,
     streams: Streams,
+    /// The threads and processes. Its indexes keep a switch cheap among thousands of threads.
     tasks: Tasks,
     /// The program's timers, by their process and their id in it.
     timers: BTreeMap<(Id, TimerId), Timer>,
@@ -182,6 +183,7 @@ pub(super) struct Kernel {
     /// named pipe.
     releases: u64,
     pending: PendingPreemptions,
+    /// The loops in which a time slice can end.
     busy_loops: LoopHeads,
     /// The first thread that coverage has followed.
     first_covered: Option<Id>,
@@ -202,6 +204,7 @@ pub(super) struct Kernel {
     has_called_chroot: bool,
     /// The run's inputs, if they are recorded.
     inputs: Option<Rc<Inputs>>,
+    /// Where a crash test wants the process copied, so that later runs skip its start.
     zygote_request: Option<Rc<ZygoteRequest>>,
     /// In a clone that has not run yet, the thread that is in the middle of its time slice.
     cloned_thread: Option<Id>,
