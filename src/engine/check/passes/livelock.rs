@@ -20,7 +20,8 @@ use super::common::Search;
 use super::{fifo, horizon};
 
 /// The search for a livelock may take `GROWTH_MAX` times the transitions that the first search
-/// represents, and at least `TRANSITIONS_MIN`. Its space may be infinite.
+/// represents, and at least `TRANSITIONS_MIN`. Its space may be infinite. After a reduction, the
+/// first search represents all transitions that its states stand for.
 const GROWTH_MAX: usize = 8;
 const TRANSITIONS_MIN: usize = 500_000;
 
