@@ -8,8 +8,12 @@ const MAIN_COMMANDS: [&str; 9] =
 /// The options of every command, which are in no group.
 const COMMON_OPTIONS: [&str; 3] = ["--color", "--help", "--version"];
 
-/// The most lines that the text of one option may have at 100 columns.
-const LINES_MAX: usize = 3;
+/// The most lines that the first paragraph of an option, which is all that `-h` shows, may have in
+/// `--help` at 100 columns.
+const SUMMARY_LINES_MAX: usize = 3;
+
+/// The most lines that the whole text of an option may have there, including empty ones.
+const LINES_MAX: usize = 20;
 
 fn help(args: &[&str]) -> String {
     help_at(args, "120")
@@ -64,6 +68,11 @@ impl Entry<'_> {
         let own = own.split("\n\nPossible values:").next().unwrap_or_default();
         own.trim().lines().count()
     }
+
+    /// The number of lines of the first paragraph.
+    fn summary_length(&self) -> usize {
+        self.lines.iter().take_while(|line| !line.is_empty()).count()
+    }
 }
 
 fn entries(help: &str) -> Vec<Entry<'_>> {
@@ -108,6 +117,8 @@ fn assert_options_are_short_and_in_groups(help: &str) {
     for entry in &entries {
         let (name, length) = (entry.name, entry.length());
         assert!((1..=LINES_MAX).contains(&length), "`{name}` has {length} lines:\n{help}");
+        let summary = entry.summary_length();
+        assert!(summary <= SUMMARY_LINES_MAX, "`{name}` begins with {summary} lines:\n{help}");
         let is_ungrouped = entry.is_own_option() && entry.heading == "Options:";
         assert!(!is_ungrouped, "`{name}` is in no group:\n{help}");
     }

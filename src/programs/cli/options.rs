@@ -17,6 +17,21 @@ const DEFAULT_NODES: &str = "n1,n2,n3,n4,n5";
 pub struct TestOptions {
     /// A cluster file, such as cluster.toml. Or the program of a Maelstrom node, and its arguments:
     /// write `--` before the program if it has options
+    ///
+    /// Of your environment variables, a Maelstrom node inherits only `PATH`, `HOME`,
+    /// `LD_LIBRARY_PATH`, `CLASSPATH`, `JAVA_HOME`, `GEM_HOME`, `GEM_PATH`, `RUBYLIB`, `NODE_PATH`,
+    /// `PYTHONPATH`, `PYENV_VERSION` and `VIRTUAL_ENV`. It also gets `LANG=C.UTF-8`, `TZ=UTC` and
+    /// `PYTHONDONTWRITEBYTECODE=1`. To give it another variable, write `-- env NAME=VALUE ./node`.
+    ///
+    /// Unless the test runs in real time, each node has its own `DENO_DIR`, which links to the
+    /// modules that your Deno has downloaded. The diagnostics of .NET are then off, because a
+    /// killed node would leave their pipes in `/tmp`.
+    ///
+    /// A node's working directory is a folder of its own, which is removed when the run ends. So
+    /// seedbed makes an argument absolute if the whole argument is the path of an existing file.
+    /// That covers `--config node.toml`, but not `--config=node.toml`, nor the relative paths
+    /// inside a script. In a wrapper script, write `exec "$(dirname "$0")/node"` instead of
+    /// `exec ./node`.
     #[arg(required_unless_present = "bin")]
     command: Vec<String>,
     /// The program of a node, as for Maelstrom. COMMAND then has only its arguments
@@ -52,6 +67,13 @@ pub struct TestOptions {
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Lists every step of that trace, with all messages and all of standard error
+    ///
+    /// Without this option, the listing of a Maelstrom program's long run has the last 100 events,
+    /// every fault, and the calls that show the violation, or all calls if there are at most 20.
+    ///
+    /// An abridged listing also cuts long lines, and shows only the first few messages and log
+    /// lines of an event. It leaves out log lines that only say that a message was received or
+    /// sent, or that the node is initialized.
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
     /// For a cluster: changes a parameter of its file, a key of its `[faults]` as in

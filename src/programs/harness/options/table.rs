@@ -100,7 +100,12 @@ const WORKLOAD: Row = Row {
     value_type: Type::Choice(choices::<Workload>),
     value_name: "WORKLOAD",
     default: Some("lin-kv"),
-    help: "The requests that clients make, and what must hold",
+    help: "The requests that clients make, and what must hold\n\n\
+           A pass reports the outcomes of the requests, and the latencies of the successful \
+           ones. Its mean number of messages per request counts all messages to nodes and to \
+           Maelstrom's services, but none to clients. For `broadcast` and `g-set`, it adds the \
+           stable latency: the time from the acknowledgement of an element to the last read \
+           that lacks the element.",
     set: |it, text| choice(text).map(|value| it.settings.workload = value),
     ..ROW
 };

@@ -88,6 +88,9 @@ pub struct Run {
     pub cell_seeds: u64,
     /// Searches each cell of the fault matrix up to 20 million states, cross-checks the largest
     /// state spaces with stateright, and runs more seeds on madsim; takes much longer
+    ///
+    /// `run` compares seedbed's checker with stateright's wherever stateright generates at most a
+    /// million states, or 20 million with this option.
     #[arg(long)]
     pub thorough: bool,
     #[command(flatten)]

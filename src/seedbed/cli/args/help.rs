@@ -81,7 +81,7 @@ const PAGES: [Page; 20] = [
               failure. To test a Rust service from a `#[test]`, use the crate seedbed-cluster. In \
               seedbed's manual, see docs/unchanged-code/real-servers.md for servers, \
               docs/unchanged-code/maelstrom.md for Maelstrom programs, and \
-              docs/reference/command-line.md for details of the options.",
+              docs/reference/faults.md for the faults.",
         groups: &[
             ("What to test", &["set", "availability"]),
             ("Seeds", &["seeds", "test-count", "for", "keep-going", "repeat"]),
@@ -162,7 +162,8 @@ const PAGES: [Page; 20] = [
             ("list --verbose", "all scenarios"),
         ],
         see: "`check` and `simulate` take the names that this command prints. In seedbed's manual, \
-              see docs/reference/command-line.md.",
+              see docs/catalogue/known-protocols.md, and docs/reference/command-line.md for the \
+              forms of names.",
         groups: &[("Output", &["verbose", "json"])],
     },
     Page {
@@ -174,8 +175,8 @@ const PAGES: [Page; 20] = [
         ],
         see: "`simulate` tests a configuration that is too large for this search, and `replay` \
               explains a saved counterexample. In seedbed's manual, see \
-              docs/designs/model-checking.md, and docs/reference/command-line.md for details of \
-              the options.",
+              docs/designs/model-checking.md, and docs/designs/large-searches.md for a search that \
+              does not finish.",
         groups: &[
             ("What to test", &["property", "set", "from"]),
             ("Output", &["save", "html", "quiet", "json"]),
@@ -191,8 +192,7 @@ const PAGES: [Page; 20] = [
             ("simulate NAME --for 1m", "until a run fails; then shrink and save it"),
         ],
         see: "`replay` lists the run of a seed, and `check` explores every interleaving of a small \
-              configuration. In seedbed's manual, see docs/designs/simulation.md, and \
-              docs/reference/command-line.md for details of the options.",
+              configuration. In seedbed's manual, see docs/designs/simulation.md.",
         groups: &[
             ("Seeds", &["seeds", "for", "fail-fast", "keep-going", "repeat"]),
             CONFIGURATION,
@@ -209,8 +209,8 @@ const PAGES: [Page; 20] = [
             ("judge history.edn --object list-append", "which isolation levels hold?"),
         ],
         see: "`workload` prints operations with which you can record a history of a database. In \
-              seedbed's manual, see docs/histories/first-history.md, and \
-              docs/reference/command-line.md for details of the options.",
+              seedbed's manual, see docs/histories/first-history.md, and docs/histories/formats.md \
+              for the files.",
         groups: &[
             ("What to test", &["object", "model", "key-by-key", "waive", "negative-balances"]),
             ("Output", &["full", "html", "svg", "edn", "json"]),
@@ -246,8 +246,8 @@ const PAGES: [Page; 20] = [
             ("replay bug.json --html bug.html", "a page that steps through it"),
         ],
         see: "`shrink` makes a trace smaller, and `export` draws it. In seedbed's manual, see \
-              docs/workflow/read-a-failure.md, and docs/reference/command-line.md for details of \
-              the options.",
+              docs/workflow/read-a-failure.md, and docs/workflow/trace-viewer.md for the notation \
+              of a protocol's steps.",
         groups: &[
             ("The run of a seed", &["seed", "runner", "scheduler", "size", "set"]),
             ("What to test", &["against", "property", "within", "fail-on-violation"]),
@@ -263,8 +263,7 @@ const PAGES: [Page; 20] = [
             ("shrink bug.json --html bug.html", "also write it as a page"),
             ("shrink bug.json --max-transitions 0", "don't search for a shortest run"),
         ],
-        see: "`replay` lists the smaller run. In seedbed's manual, see \
-              docs/reference/command-line.md for details of the limits.",
+        see: "`replay` lists the smaller run. In seedbed's manual, see docs/designs/simulation.md.",
         groups: &[
             ("Output", &["out", "html", "json"]),
             ("Limits", &["seeds", "max-steps", "max-transitions", "jobs"]),
@@ -291,8 +290,8 @@ const PAGES: [Page; 20] = [
             ("export bug.json --to text", "a diagram for the terminal"),
             ("export bug.json --to svg --out bug.svg", "a diagram in a file"),
         ],
-        see: "`replay` lists the steps of a trace. In seedbed's manual, see \
-              docs/reference/command-line.md.",
+        see: "`replay` lists the steps of a trace. In seedbed's manual, \
+              docs/workflow/trace-viewer.md explains the page and its diagram.",
         groups: &[("Output", &["to", "out", "scale"])],
     },
     Page {

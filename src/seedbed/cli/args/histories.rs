@@ -13,7 +13,9 @@ use super::values::time;
 
 const MEMORY_HELP: &str = "\
     The memory limit, such as 500M or 4G; by default two thirds of the free memory. The verdict \
-    of a model that needs more is `unknown`";
+    of a model that needs more is `unknown`\n\n\
+    The process keeps to the limit with a tolerance of 10 %, and also stays within `ulimit -v`. \
+    If a search can't be stopped in time, the command stops and prints what it knows.";
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = meanings())]
@@ -44,6 +46,16 @@ pub struct Judge {
     /// Maps roles to field names in a file with one record for each call, as in
     /// `call=Start,f=Input.Op`. The roles are process, call, return, duration, f, key, value, from,
     /// to, result, ok, exists, unknown, missing and refused
+    ///
+    /// Field names are case-insensitive, and a dot selects a field of a nested object. In
+    /// `f=Input.Op:get/put/append`, the names after the colon are those of the operation codes 0, 1
+    /// and 2. The roles `call`, `return` and `duration` take a unit, as in `duration=latency:ms`.
+    ///
+    /// The roles `ok`, `unknown`, `missing` and `refused` take the values that have that meaning,
+    /// as in `missing=status:404/410`. With `unknown=NAME`, that field marks unknown outcomes, and
+    /// errors in other fields don't. A status such as 503 still does.
+    ///
+    /// In seedbed's manual, docs/histories/records.md explains each role.
     #[arg(long, value_name = "ROLE=NAME,..")]
     pub fields: Option<judge::history::records::Fields>,
     /// Gives operations the names that the object has for them, as in `lookup=read,store=write`
@@ -61,8 +73,17 @@ pub struct Judge {
     #[arg(long)]
     pub key_by_key: bool,
     /// The initial state, in EDN or JSON: a value for a register, a map for kv or a bank, a list
-    /// for a queue, stack or set, a number for a counter, or the holder of a lock.
-    /// docs/reference/command-line.md has the forms for all objects
+    /// for a queue, stack or set, a number for a counter, or the holder of a lock
+    ///
+    /// A bare word is a string, but a string in a list or a map needs quotes.
+    ///
+    /// If the history of a register has keys, a map gives the value of each key. With `unknown`, a
+    /// model holds if it holds for some initial value of the register. `kv` also takes the value
+    /// that means that a key is absent. `revision-kv` and `memcached` take a map, and `rw-register`
+    /// a value or a map.
+    ///
+    /// A channel takes a list, and a bank a map from accounts to balances. A lock that has no owner
+    /// takes `held`, and a semaphore the number of permits that are taken.
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub initial: Option<String>,
     /// The meaning of a completed read of nil: the initial value, or an unknown one [default:
@@ -74,12 +95,28 @@ pub struct Judge {
     pub negative_balances: bool,
     /// For transactions: accepts these anomalies, such as `G2-item` or `lost-update`. They are
     /// still counted, and all others are still violations
+    ///
+    /// A waiver covers exactly the anomaly that it names. `write-skew` is a cycle of two
+    /// transactions, so its waiver leaves the longer cycles of `G2-item`. `G2-item` covers neither
+    /// `G2-item-process` nor `G2-item-realtime`. A cycle that shares edges with a waived cycle is
+    /// still reported.
+    ///
+    /// Waiving `G2-item` turns `serializable` into `snapshot-isolation`. If a waiver leaves no such
+    /// isolation level, the judge enumerates cycles, and the verdict of a long history may be
+    /// `unknown`.
     #[arg(long, value_name = "ANOMALY", value_delimiter = ',')]
     pub waive: Vec<String>,
     /// For transactions: assumes that the order of each key's versions respects session order
+    ///
+    /// A transaction then never accesses an older version of a key than one that was accessed
+    /// before in its session. A history that contradicts this violates every isolation level, with
+    /// the anomaly `cyclic-versions`.
     #[arg(long)]
     pub sequential_keys: bool,
     /// For transactions: assumes that the order of each key's versions respects real-time order
+    ///
+    /// This is like `--sequential-keys`, but the earlier accesses that count are the transaction's
+    /// own, and those of transactions that ended before it began.
     #[arg(long)]
     pub linearizable_keys: bool,
     /// Draws the operations that violate a model into this SVG file; with several models, the
@@ -87,6 +124,10 @@ pub struct Judge {
     #[arg(long)]
     pub svg: Option<PathBuf>,
     /// Writes the whole history into this file, as an HTML page with a timeline
+    ///
+    /// The page opens at the violation that `--svg` draws, and marks each linearization point. If
+    /// each key is a separate object, the page shows the violated key, or the keys that were
+    /// checked together and violate the model, or else the first key.
     #[arg(long)]
     pub html: Option<PathBuf>,
     /// Writes the history in Jepsen's EDN, for other checkers, into this file
@@ -99,6 +140,10 @@ pub struct Judge {
     pub space: MemoryLimit,
     /// Stops after this long, as in `500ms` or `2m`, and prints the verdicts that are known by
     /// then; 0 for no limit [default: 10s, and 1s more for each megabyte of the history]
+    ///
+    /// A number alone counts seconds. For the default, a file in gzip counts as ten times its size,
+    /// and the size of a pipe's data counts only once the pipe has ended. Time that is spent
+    /// waiting for a pipe counts towards the timeout, unless the file is given as `-`.
     #[arg(long, alias = "for", value_name = "DURATION", value_parser = time)]
     pub timeout: Option<Duration>,
     /// Prints the result for every model, not only for the strongest that hold and the weakest that

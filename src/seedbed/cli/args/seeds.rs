@@ -16,7 +16,9 @@ use super::shared::{
 
 const FOR_HELP: &str = "\
     Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks that run, \
-    and saves it in `target/seedbed/` or at `--save FILE`. Several scenarios share the time";
+    and saves it in `target/seedbed/` or at `--save FILE`. Several scenarios share the time\n\n\
+    The time for shrinking does not count. The report names the range of seeds that have run, \
+    which has no gaps. `--seeds A..B --scheduler mix --size varied` repeats that range exactly.";
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("budget", help(FOR_HELP)))]
@@ -39,10 +41,15 @@ pub struct Simulate {
     #[arg(long, alias = "until-failure")]
     pub fail_fast: bool,
     /// Shrinks the run of the first seed that fails, and keeps it as a regression trace
+    ///
+    /// The trace is written into `reports/regressions`.
     #[arg(long)]
     pub keep: bool,
     // Without a file, this is the former spelling of `--keep`.
     /// Saves the trace of the first seed that fails
+    ///
+    /// If no seed fails, `--save` and `--html` write the first run that is undecided or skips a
+    /// property.
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
     #[command(flatten)]
@@ -106,6 +113,13 @@ pub struct Sampling {
     #[arg(long, value_enum)]
     pub scheduler: Option<Scheduler>,
     /// The configurations that the seeds run [default: large; with `simulate --for`, varied]
+    ///
+    /// With `varied`, three of seven seeds run the small configuration, two a medium one, and two
+    /// the large one. The medium one has the nodes and clients of the large one. Its calls and
+    /// fault budgets are near the geometric mean of those of the other two.
+    ///
+    /// `--set` changes all three configurations. If a smaller one does not accept a setting, or
+    /// expects another result, the next larger one takes its seeds.
     #[arg(long, value_enum)]
     pub size: Option<WorldSize>,
 }

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Arg;
-use clap::builder::StyledStr;
 use seedbed_support::parse::{parse_duration, parse_seeds, parse_shard};
 use serde::{Deserialize, Serialize};
 
@@ -16,9 +15,14 @@ use crate::run::Runner;
 
 use super::values::{cores, page, size, threads};
 
-/// Replaces the help of an option, as an argument of clap's `mut_arg`.
-pub fn help(text: impl Into<StyledStr>) -> impl FnOnce(Arg) -> Arg {
-    |option| option.help(text.into())
+/// Replaces the help of an option, as an argument of clap's `mut_arg`. As with a doc comment, `-h`
+/// shows only the first paragraph.
+pub fn help(text: impl Into<String>) -> impl FnOnce(Arg) -> Arg {
+    let text: String = text.into();
+    move |option: Arg| match text.split_once("\n\n") {
+        Some((summary, _)) => option.help(summary.to_owned()).long_help(text.clone()),
+        None => option.help(text.clone()),
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, clap::Args)]

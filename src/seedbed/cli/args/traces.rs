@@ -21,18 +21,28 @@ pub struct Replay {
     pub run: OneSeed,
     /// Replays the trace against another variant of the protocol. A step that this variant can't
     /// take is replaced by the most similar one, or left out
+    ///
+    /// A trace of another protocol is refused, by the rules of `check --from`.
     #[arg(long, value_name = "SCENARIO", conflicts_with = "seed")]
     pub against: Option<String>,
     /// Tests whether the trace is feasible within these time bounds, such as `drift=1`. The bounds
     /// are `delay`, `drift`, `pause`, `patience`, `shortest_partition` and `bandwidth`
+    ///
+    /// It prints delays that produce the trace, or else the bounds that rule the trace out.
     #[arg(long, value_name = "KEY=VALUE", conflicts_with_all = ["seed", "against"])]
     pub within: Vec<String>,
     /// Exits with 1 if the run violates a property, with 0 if it does not, and with 3 if it has no
     /// verdict. Otherwise 1 means that the result differs from the one that the trace records
+    ///
+    /// There is no verdict if too little of the trace is left, if a livelock still seems to miss
+    /// its goal for ever, or if the seed is undecided.
     #[arg(long)]
     pub fail_on_violation: bool,
     /// Lists every step, with all its state changes. Otherwise the listing of a long run leaves out
     /// the steps that the violation does not need
+    ///
+    /// If more than 100 steps remain, that listing is an excerpt. It then has every fault, the
+    /// steps that produced what the property read, and their nearest causes.
     #[arg(long)]
     pub full: bool,
     /// Lists the steps of this node, and the steps that send messages to it; a node is a name or
@@ -101,7 +111,9 @@ pub struct Export {
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("max_states", help(format!(
     "The maximum number of transitions that the model checker takes to find a shortest \
-     counterexample; 0 skips that search [default: {}]",
+     counterexample; 0 skips that search [default: {}]\n\n\
+     It also limits the handlers that this search executes: by default to 20,000, plus those \
+     that `--max-steps` has left.",
     ShrinkOptions::default().states_max
 ))))]
 #[doc(hidden)]
@@ -121,6 +133,10 @@ pub struct Shrink {
     #[arg(long, value_name = "0..N", value_parser = first_seeds, default_value = "0..20000")]
     pub seeds: u64,
     /// The maximum number of steps to replay, summed over all candidate traces
+    ///
+    /// It also limits the handlers that are executed: by default to 70,000, or to 35 for each step
+    /// of a run with more than 2,000 steps. A larger value raises these numbers in proportion. No
+    /// limit of the shrinker depends on time.
     #[arg(long, default_value_t = ShrinkOptions::default().steps_max)]
     pub max_steps: u64,
     #[command(flatten)]
