@@ -62,6 +62,8 @@ pub struct Judge {
     #[arg(long, value_name = "OLD=NEW", value_delimiter = ',', value_parser = renaming)]
     pub rename: Vec<(String, String)>,
     /// Leaves out the events of these operations, after `--rename`
+    ///
+    /// Skipping an update may cause a violation, because later reads still show its effect.
     #[arg(long, value_name = "OPERATION", value_delimiter = ',', value_parser = operation)]
     pub skip: Vec<String>,
     /// Whether each value is a pair of a key and the value, as jepsen.independent writes them. By
