@@ -324,7 +324,8 @@ impl<P: Protocol> Context<'_, P> {
         self.put(Effect::Sync);
     }
 
-    /// Sends a message to a node, which may be this node itself.
+    /// Sends a message to a node. A node may send to itself, and no network fault affects such a
+    /// message.
     ///
     /// Sending to a node that does not exist, or to which there is no link, violates the built-in
     /// property *well-formed steps*.
