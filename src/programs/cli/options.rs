@@ -49,6 +49,9 @@ pub struct TestOptions {
     /// Goes on after a failure, and reports one failure for each property and crash point
     #[arg(long, conflicts_with_all = ["shard", "real_time"])]
     pub keep_going: bool,
+    /// Stops at the first failure, which is the default
+    #[arg(long, conflicts_with = "keep_going", hide = true)]
+    fail_fast: bool,
     /// Runs each seed this many times, and compares the runs [default: the first seed, every 20th,
     /// and one that fails run twice]
     #[arg(long, value_name = "N", conflicts_with = "real_time")]

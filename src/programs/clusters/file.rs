@@ -7,6 +7,7 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use toml::Value;
 
+use super::units;
 use crate::harness::settings::SECONDS_MAX;
 use crate::harness::time::{self, Time};
 
@@ -25,6 +26,7 @@ pub struct File {
     /// The operations that clients make during the load; `None` for all of the object's.
     pub operations: Option<Vec<String>>,
     /// The seconds from the end of the load and of all faults to the final calls.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub recovery: Option<f64>,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -37,15 +39,18 @@ pub struct File {
     /// The date of the nodes' wall clocks when a run begins.
     pub date: Option<Value>,
     /// The seconds for which a final call is repeated, and in which a step must end.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub step_timeout: Option<f64>,
     /// Whether nodes see several processors, and the threads of servers are preempted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preemptions: bool,
     /// The seconds for which a preempted thread may stand still.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub starvation: Option<f64>,
     /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
     /// given.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "units::milliseconds")]
     pub latencies: Vec<u16>,
     /// The messages of the assertions that must each hold in some run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -87,6 +92,7 @@ pub struct File {
 pub struct BeforeLoad {
     pub command: Command,
     /// The seconds that the command may take.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub timeout: Option<f64>,
 }
 
@@ -99,6 +105,7 @@ pub struct Leader {
     /// A command that prints the leader's name or address.
     pub command: Option<Command>,
     /// The seconds that the command may take.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub timeout: Option<f64>,
     /// The share of the faults that are aimed at the leader, from 0 to 1.
     pub share: Option<f64>,
@@ -116,6 +123,7 @@ pub struct UserFault {
     /// The command that runs when the fault ends.
     pub undo: Option<Command>,
     /// The seconds that each of the commands may take.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub timeout: Option<f64>,
 }
 
@@ -154,6 +162,7 @@ pub struct Group {
     pub after: Option<Vec<String>>,
     pub on_exit: Option<OnExit>,
     /// The seconds after the beginning of the load at which the servers of this group first start.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub joins_at: Option<f64>,
     /// The command with which a server restarts once the load has begun.
     pub upgrade: Option<Command>,
@@ -195,6 +204,7 @@ pub struct Ready {
     /// A text that a line of the server's log must contain. Only its first start must log it.
     pub log: Option<String>,
     /// The seconds that the server may take to get ready.
+    #[serde(default, deserialize_with = "units::seconds")]
     pub timeout: Option<f64>,
 }
 

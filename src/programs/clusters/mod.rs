@@ -36,7 +36,8 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `file`, `options`, `date`, `template`, `targets`, `overrides` | the definition of a cluster |
+//! | `units`, `file`, `options`, `date` | the definition of a cluster, as it is written |
+//! | `template`, `targets`, `overrides` | its placeholders, its faults' targets, and `--set` |
 //! | `program`, `tasks`, `nodes`, `cluster` | the checked definition, with its kinds of client |
 //! | `revision`, `workload`, `faults`, `permanent`, `plan`, `stored_plan` | what a seed draws |
 //! | `properties`, `invariant`, `closures`, `assertions` | what must hold, and nodes' reports |
@@ -85,6 +86,7 @@ mod tasks;
 pub mod template;
 mod trace;
 mod traffic;
+mod units;
 mod verdict;
 mod workload;
 

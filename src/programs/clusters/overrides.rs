@@ -4,6 +4,7 @@ use seedbed_support::spelling::hint;
 
 use super::file::File;
 use super::targets;
+use crate::harness::options::values;
 use crate::harness::points::SPARED_POINTS;
 
 /// The top-level keys of a cluster file that `--set` may change.
@@ -63,8 +64,8 @@ pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
             file.preemptions = value.parse().map_err(|_| takes("`true` or `false`"))?
         }
         "recovery" => {
-            let seconds = value.strip_suffix('s').unwrap_or(value).parse();
-            file.recovery = Some(seconds.map_err(|_| takes("a number of seconds"))?);
+            let seconds = values::seconds(value);
+            file.recovery = Some(seconds.map_err(|_| takes("a time, such as 10s"))?);
         }
         SPARED_POINTS => {
             file.faults.insert(SPARED_POINTS.to_owned(), points(value));

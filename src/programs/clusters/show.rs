@@ -9,6 +9,7 @@ use super::file::FileSystem;
 use super::host::Commands;
 use super::run::Run;
 use super::{Summary, Test, Trace, listing, page, simulation, summary, targets};
+use crate::harness::options::values;
 use crate::harness::settings::Nemesis;
 use crate::harness::show::{Form, Selection, Show, explanation};
 use crate::harness::text::quoted;
@@ -113,7 +114,7 @@ impl Show for Test {
             request.split_once('@').map_or((request, None), |(name, it)| (name, Some(it)));
         let names = Vec::from_iter(self.cluster.nodes.iter().map(|node| node.name.as_str()));
         let node = targets::index_of(name, &names)?;
-        let time = match seconds.map(|text| text.trim_end_matches(['s', ' ']).parse()) {
+        let time = match seconds.map(values::seconds) {
             // A listing rounds its times to milliseconds.
             Some(Ok(seconds @ 0.0..)) => {
                 time::from_seconds(seconds).saturating_add(MILLISECOND / 2)

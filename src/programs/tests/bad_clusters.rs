@@ -6,7 +6,12 @@ use crate::clusters::{store, with_file};
 use crate::common::Folder;
 
 pub fn all() -> Vec<Trial> {
-    trials![a_wrong_file_is_refused, wrong_options_are_refused, a_wrong_program_ends_the_test]
+    trials![
+        a_wrong_file_is_refused,
+        wrong_options_are_refused,
+        a_wrong_program_ends_the_test,
+        each_time_may_have_a_unit
+    ]
 }
 
 const SERVER: &str = "\"./self cluster-node store kv {syncs}\"";
@@ -20,6 +25,22 @@ fn expect_with(old: &str, new: &str, status: i32, message: &str) {
     let folder = with_file(&text.replacen(old, new, 1));
     folder.expect("test c.toml --seeds 0", status, message);
     assert_nothing_is_left(&folder);
+}
+
+fn each_time_may_have_a_unit() {
+    let run_with = |[recovery, timeout, latency]: [&str; 3]| {
+        let keys = format!("step-timeout = {timeout}\nlatencies = [{latency}]\n");
+        let step = format!("[before-load]\ncommand = 'sleep 1'\ntimeout = {timeout}");
+        let folder = with_file(&(keys + &store("kv") + &step));
+        let test = format!("test c.toml --seeds 0 --fail-fast --full --set recovery={recovery}");
+        let printed = folder.expect(&test, 0, "no violation");
+        Vec::from_iter(printed.lines().filter(|it| it.contains(" s  ")).map(str::to_owned))
+    };
+    let listing = run_with(["0.5", "60", "2"]);
+    assert!(!listing.is_empty());
+    assert_eq!(run_with(["500ms", "'1m'", "'2ms'"]), listing);
+    let wrong = with_file(&format!("\nstep-timeout = 'long'\n{}", store("kv")));
+    wrong.expect("test c.toml", 2, "line 2: `long` is not a duration");
 }
 
 fn assert_nothing_is_left(folder: &Folder) {

@@ -13,6 +13,6 @@ pub mod arguments;
 mod driving;
 pub mod table;
 pub mod validation;
-mod values;
+pub mod values;
 
 pub use driving::{DEFAULT_SEEDS, Jobs, Options};
