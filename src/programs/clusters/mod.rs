@@ -318,11 +318,12 @@ impl test::Test for Test {
         Ok(stage.points.get(&group_of(node)))
     }
 
-    fn missing_in_replay(&self, replay: &Trace, _: &Trace) -> Option<Verdict> {
-        if self.has_evidence(replay) {
-            return None;
+    fn missing_in_replay(&self, replay: &Trace, recorded: &Trace) -> Option<Verdict> {
+        if !self.has_evidence(replay) {
+            return Some(Verdict::vacuous(Skip::NoRequestSucceeds, "its calls no longer succeed"));
         }
-        Some(Verdict::vacuous(Skip::NoRequestSucceeds, "its calls no longer succeed"))
+        let reason = self.lost_fault(&replay.run, &recorded.run)?;
+        Some(Verdict::vacuous(Skip::FaultNeverHappens, reason))
     }
 
     fn size(trace: &Trace) -> Size {

@@ -1,14 +1,42 @@
 //! The regression traces of a cluster: whether one fits, and whether its replay has tested enough.
 
+use std::collections::BTreeSet;
+
 use super::cluster::Cluster;
 use super::faults::{Fault, LeaderFault, sites};
 use super::plan::PlannedCall;
+use super::run::{Event, Run};
 use super::targets::Link;
 use super::workload::Workload;
 use super::{Test, Trace};
+use crate::harness::front_end::Setting;
 use crate::harness::incompatibility::Incompatibility;
 use crate::harness::store::Saved;
 use crate::harness::verdict::Verdict;
+
+fn finds_leader(run: &Run) -> bool {
+    run.events.iter().any(|timed| matches!(timed.event, Event::Leader { .. }))
+}
+
+/// Whether the fault that begins with the event at the index `event` has had an effect.
+fn has_hit(run: &Run, event: usize) -> bool {
+    run.hits.contains(&run.events[event].timestamp.position)
+}
+
+/// The indices of the user's faults that begin at random in `run`, with an event whose index
+/// `selects` accepts.
+fn user_faults(run: &Run, selects: &dyn Fn(usize) -> bool) -> BTreeSet<usize> {
+    let mut faults = BTreeSet::new();
+    for (event, timed) in run.events.iter().enumerate() {
+        if let Event::FaultBegins(Fault::Command { index, .. }) = timed.event
+            && !run.scripted.contains(&timed.timestamp.position)
+            && selects(event)
+        {
+            faults.insert(index);
+        }
+    }
+    faults
+}
 
 impl Test {
     /// Whether a replay could have shown its bug. A call must have succeeded, and after faults a
@@ -29,6 +57,22 @@ impl Test {
         let mut successes = run.calls.iter().filter(|call| call.has_succeeded());
         run.calls.is_empty() && !needs_final
             || successes.any(|call| call.is_final() || !needs_final)
+    }
+
+    /// Says which fault of the `recorded` run is missing in its `replay`, because a command or a
+    /// log text of the test no longer works.
+    pub(super) fn lost_fault(&self, replay: &Run, recorded: &Run) -> Option<String> {
+        if finds_leader(recorded) && !finds_leader(replay) {
+            let setting = self.cluster.front_end.name(Setting::Leader);
+            return Some(format!("`{setting}` no longer finds the target of its fault"));
+        }
+        // A violation may end the recorded run before the command of a fault has exited.
+        let needed = user_faults(recorded, &|event| {
+            has_hit(recorded, event) || recorded.end_of_fault(event).is_none()
+        });
+        let effective = user_faults(replay, &|event| has_hit(replay, event));
+        let lost = self.cluster.tasks.faults.get(*needed.difference(&effective).next()?)?;
+        Some(format!("its fault `{}` no longer takes effect", lost.name))
     }
 
     pub(super) fn incompatibility_of(&self, saved: &Saved<Test>) -> Option<Incompatibility> {

@@ -104,6 +104,7 @@ const SLOW: &[&str] = &[
     "a_server_gets_preemptions_if_the_file_asks_for_them",
     // tasks.rs
     "a_fault_may_be_a_command",
+    "a_replay_whose_fault_no_longer_happens_is_vacuous",
     "an_undo_that_fails_hides_no_outage",
     "the_recovery_follows_a_late_undo",
     "the_recovery_waits_for_the_commands_of_faults",

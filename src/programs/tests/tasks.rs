@@ -12,6 +12,7 @@ pub fn all() -> Vec<Trial> {
         a_step_runs_between_the_start_and_the_load,
         faults_are_aimed_at_the_leader,
         a_fault_may_be_a_command,
+        a_replay_whose_fault_no_longer_happens_is_vacuous,
         an_undo_that_fails_hides_no_outage,
         the_recovery_waits_for_the_commands_of_faults,
         the_recovery_follows_a_late_undo,
@@ -127,6 +128,24 @@ fn a_fault_may_be_a_command() {
     with_fault(&send("hang"), "true").expect("test c.toml --max-steps 0 -j 1", 1, "serves calls");
     let never = report(&with_fault("false", "true"), "--seeds 0..2", 3);
     assert!(never["reason"].as_str().unwrap().contains("none exits with 0"), "{never}");
+}
+
+fn a_replay_whose_fault_no_longer_happens_is_vacuous() {
+    let clear = send("clear");
+    let folder = with_fault(&clear, "true");
+    let buggy = folder.read("c.toml") + "\n[leader]\nshare = 1\ncommand = 'echo s1'";
+    folder.write("c.toml", &buggy);
+    report(&folder, "--seeds 0..5 --save bug.json --keep", 1);
+    let replay = "replay bug.json --fail-on-violation -- c.toml";
+    for (old, new, status, message) in [
+        (&*clear, "true", 0, "no longer occurs"),
+        (&*clear, "false", 3, "its fault `maintenance` no longer takes effect"),
+        ("echo s1", "echo nobody", 3, "`[leader]` no longer finds the target of its fault"),
+    ] {
+        folder.write("c.toml", &buggy.replace(old, new));
+        folder.expect(replay, status, message);
+    }
+    folder.expect("test c.toml --seeds 0", 3, "so it tests nothing");
 }
 
 fn an_undo_that_fails_hides_no_outage() {
