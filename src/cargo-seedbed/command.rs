@@ -34,6 +34,7 @@ fn take_shard(options: &mut Options) -> Result<(), String> {
     }
     options.shared.budget = options.budget();
     options.shared.seeds = Some(seeds_of(index, count, &all));
+    options.has_seeds_of_shard = true;
     Ok(())
 }
 

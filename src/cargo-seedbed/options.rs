@@ -68,6 +68,9 @@ pub struct Options {
     pub debug: bool,
     #[command(flatten)]
     pub limits: Limits,
+    /// Whether the seeds are the part of one shard, and not those that the user has written.
+    #[arg(skip)]
+    pub has_seeds_of_shard: bool,
 }
 
 // What one simulated run may use.

@@ -79,24 +79,24 @@ impl Suite {
     /// Gives each regression trace to its test. Those that name no selected test get a note.
     fn kept_traces(&mut self, line: &CommandLine) -> Result<Vec<Vec<Kept>>, String> {
         let mut by_case = Vec::from_iter(self.cases.iter().map(|_| Vec::new()));
-        let mut others = Vec::new();
+        let mut left_out = 0;
         for mut kept in traces::regressions(&self.regressions)? {
             let id = &kept.saved.test.id;
             let owner = self.owner(id);
             let owner_id = owner.map(|index| &self.cases[index].id);
-            if owner_id != Some(id) {
-                others.push(self.note_on_other_test(&kept, owner_id, line));
+            if owner_id.is_none() && self.is_filtered {
+                left_out += 1;
+            } else if owner_id != Some(id) {
+                self.notes.push(self.note_on_other_test(&kept, owner_id, line));
                 kept.owner = Owner::Related;
             }
             if let Some(index) = owner {
                 by_case[index].push(kept);
             }
         }
-        if !self.is_filtered {
-            self.notes.extend(others);
-        } else if !others.is_empty() {
+        if left_out > 0 {
             self.notes
-                .push(format!("left out: {} of other tests", counted(others.len(), "kept trace")));
+                .push(format!("left out: {} of other tests", counted(left_out, "kept trace")));
         }
         Ok(by_case)
     }
@@ -215,7 +215,7 @@ impl Suite {
             self.notes.push(format!("only simulated: {tests}, which may still fail natively"));
         }
         let Range { start: seed, end } = options.shared.all_seeds();
-        if seed > 1 && end - seed == 1 {
+        if seed > 1 && end - seed == 1 && !options.has_seeds_of_shard {
             self.notes.push(format!(
                 "`--seeds {seed}` is one seed: for {seed} seeds, write `--seeds 0..{seed}`"
             ));

@@ -37,7 +37,8 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     // The trace follows its test into a module, and a printed command assigns it.
     project.write("moved.rs", &source);
     project.write("lib.rs", "mod moved;");
-    project.run(only_seed_0).expect(1, &["REPRODUCED", "moved::race_loses_an_update"]);
+    let followed = ["REPRODUCED", "is replayed by `fixture moved::race_loses_an_update`"];
+    project.run(only_seed_0).expect(1, &followed);
     project.write("lib.rs", "#[test] fn other() {}");
     let all = "cargo seedbed test --no-native --seeds 0";
     let orphaned = project.run(all).expect(0, &[kept, "is not replayed"]);

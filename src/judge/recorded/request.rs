@@ -152,9 +152,10 @@ pub enum JudgeError {
     UnknownModel(String, String),
     /// The timeout expired while the file was being read.
     #[error(
-        "{}: the time ran out after {seconds} s, while reading the file: raise `--timeout`, or use \
-         0 for no limit",
-        file.display()
+        "{}: the time ran out after {} s, while reading the file: raise `--timeout`, or use 0 for \
+         no limit",
+        file.display(),
+        if *seconds == 0 { "less than 1".to_owned() } else { seconds.to_string() }
     )]
     OutOfTime {
         /// The history file.

@@ -82,7 +82,7 @@ impl Incompatibility {
     pub fn clause(&self, front_end: FrontEnd) -> String {
         match self {
             Incompatibility::Nodes(names) => format!("it needs the nodes {}", names.join(", ")),
-            Incompatibility::NodeCount(count) => format!("it needs `--node-count {count}`"),
+            Incompatibility::NodeCount(count) => format!("it needs `--nodes {count}`"),
             Incompatibility::Calls => "its clients get other calls".to_owned(),
             Incompatibility::Fault(kind) => format!("it needs the fault {}", kind.name(front_end)),
             Incompatibility::CustomFault { name, index } => {

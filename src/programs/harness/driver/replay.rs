@@ -156,7 +156,10 @@ impl<T: Show> Driver<'_, T> {
         let found = self.replayer().search(recorded, needed)?;
         let schedules = found.schedules;
         notes.extend(foreign.map(|processor| Note::OtherProcessor { processor, schedules }));
-        if found.trace.has_failed() {
+        if interrupted() && found.trace.property().is_none() {
+            outcome.trace = Some(found.trace);
+            return Ok(());
+        } else if found.trace.has_failed() {
             if found.has_lost_preemption {
                 notes.push(Note::SimilarInstructions);
             } else if foreign.is_none() {
