@@ -326,6 +326,10 @@ impl test::Test for Test {
         Some(Verdict::vacuous(Skip::FaultNeverHappens, reason))
     }
 
+    fn has_fewer_faults(&self, replay: &Trace, recorded: &Trace) -> bool {
+        self.has_fewer_effects(&replay.run, &recorded.run)
+    }
+
     fn size(trace: &Trace) -> Size {
         shrink::size(trace)
     }

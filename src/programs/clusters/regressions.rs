@@ -1,11 +1,9 @@
 //! The regression traces of a cluster: whether one fits, and whether its replay has tested enough.
 
-use std::collections::BTreeSet;
-
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Role};
 use super::faults::{Fault, LeaderFault, sites};
 use super::plan::PlannedCall;
-use super::run::{Event, Run};
+use super::run::{Event, Run, TimedEvent};
 use super::targets::Link;
 use super::workload::Workload;
 use super::{Test, Trace};
@@ -14,28 +12,24 @@ use crate::harness::incompatibility::Incompatibility;
 use crate::harness::store::Saved;
 use crate::harness::verdict::Verdict;
 
-fn finds_leader(run: &Run) -> bool {
-    run.events.iter().any(|timed| matches!(timed.event, Event::Leader { .. }))
+/// The number of faults of `run` for which the leader was found.
+fn leaders_found(run: &Run) -> usize {
+    run.events.iter().filter(|timed| matches!(timed.event, Event::Leader { .. })).count()
 }
 
-/// Whether the fault that begins with the event at the index `event` has had an effect.
-fn has_hit(run: &Run, event: usize) -> bool {
-    run.hits.contains(&run.events[event].timestamp.position)
+/// For each time that the user's fault with the index `fault` begins in `run`, the index of that
+/// event.
+fn beginnings(run: &Run, fault: usize) -> impl Iterator<Item = usize> {
+    (0..run.events.len()).filter(move |event| match run.events[*event].event {
+        Event::FaultBegins(Fault::Command { index, .. }) => index == fault,
+        _ => false,
+    })
 }
 
-/// The indices of the user's faults that begin at random in `run`, with an event whose index
-/// `selects` accepts.
-fn user_faults(run: &Run, selects: &dyn Fn(usize) -> bool) -> BTreeSet<usize> {
-    let mut faults = BTreeSet::new();
-    for (event, timed) in run.events.iter().enumerate() {
-        if let Event::FaultBegins(Fault::Command { index, .. }) = timed.event
-            && !run.scripted.contains(&timed.timestamp.position)
-            && selects(event)
-        {
-            faults.insert(index);
-        }
-    }
-    faults
+/// The number of times that the user's fault with the index `fault` takes effect in `run`.
+fn effects(run: &Run, fault: usize) -> usize {
+    let has_hit = |event: &usize| run.hits.contains(&run.events[*event].timestamp.position);
+    beginnings(run, fault).filter(has_hit).count()
 }
 
 impl Test {
@@ -62,17 +56,38 @@ impl Test {
     /// Says which fault of the `recorded` run is missing in its `replay`, because a command or a
     /// log text of the test no longer works.
     pub(super) fn lost_fault(&self, replay: &Run, recorded: &Run) -> Option<String> {
-        if finds_leader(recorded) && !finds_leader(replay) {
+        if leaders_found(recorded) > 0 && leaders_found(replay) == 0 {
             let setting = self.cluster.front_end.name(Setting::Leader);
             return Some(format!("`{setting}` no longer finds the target of its fault"));
         }
-        // A violation may end the recorded run before the command of a fault has exited.
-        let needed = user_faults(recorded, &|event| {
-            has_hit(recorded, event) || recorded.end_of_fault(event).is_none()
-        });
-        let effective = user_faults(replay, &|event| has_hit(replay, event));
-        let lost = self.cluster.tasks.faults.get(*needed.difference(&effective).next()?)?;
-        Some(format!("its fault `{}` no longer takes effect", lost.name))
+        for (index, fault) in self.cluster.tasks.faults.iter().enumerate() {
+            let is_needed = effects(recorded, index) > 0
+                || beginnings(recorded, index).any(|event| self.is_cut_short(recorded, event));
+            if is_needed && effects(replay, index) == 0 {
+                return Some(format!("its fault `{}` no longer takes effect", fault.name));
+            }
+        }
+        None
+    }
+
+    /// Whether `run` ends during the user's fault that begins with the event at the index `event`,
+    /// and before the command of that fault has failed.
+    fn is_cut_short(&self, run: &Run, event: usize) -> bool {
+        let is_failed_command = |timed: &TimedEvent| match timed.event {
+            Event::Exit { node, .. } => {
+                self.cluster.nodes.get(node).is_some_and(|it| matches!(it.role, Role::Tasks))
+            }
+            _ => false,
+        };
+        run.end_of_fault(event).is_none() && !run.events[event..].iter().any(is_failed_command)
+    }
+
+    /// Whether some of the user's faults, or of those at the leader, that begin in the `recorded`
+    /// run take no effect in its `replay`.
+    pub(super) fn has_fewer_effects(&self, replay: &Run, recorded: &Run) -> bool {
+        let mut faults = 0..self.cluster.tasks.faults.len();
+        leaders_found(replay) < leaders_found(recorded)
+            || faults.any(|index| effects(replay, index) < beginnings(recorded, index).count())
     }
 
     pub(super) fn incompatibility_of(&self, saved: &Saved<Test>) -> Option<Incompatibility> {

@@ -16,6 +16,7 @@ pub enum ReplayWarning {
         schedules: u32,
     },
     LostAim,
+    FewerFaults,
     /// The trace was kept on this `processor`, and has passed under so many other `schedules`.
     OtherProcessor {
         processor: Processor,
@@ -44,6 +45,10 @@ impl Display for ReplayWarning {
             ReplayWarning::LostAim => f.write_str(
                 "it aims a fault at a system call that is spared, or no longer made. If your fix \
                  has removed that call, the trace still guards against its return",
+            ),
+            ReplayWarning::FewerFaults => f.write_str(
+                "some of its faults take no effect, because their command fails, or no leader is \
+                 found. If your fix refuses that command, the trace still tests that fix",
             ),
             ReplayWarning::OtherProcessor { processor, schedules } => write!(
                 f,

@@ -189,7 +189,8 @@ impl<T: Test> Replayer<'_, T> {
         let schedules = needed.max(least);
         let rank = |trace: &Trace<T>| {
             let has_evidence = self.test.missing_in_replay(trace, saved).is_none();
-            (trace.has_failed(), has_evidence, trace.plan.aims.faults.len())
+            let has_all_faults = !self.test.has_fewer_faults(trace, saved);
+            (trace.has_failed(), has_evidence, trace.plan.aims.faults.len(), has_all_faults)
         };
         let mut best: Option<Trace<T>> = None;
         self.run(saved, 0..schedules + 1, &mut |trace| {

@@ -144,6 +144,12 @@ pub trait Test: Sized + Sync {
     /// shrunk plan may have too few calls for the verdict *holds*, and still have this evidence.
     fn missing_in_replay(&self, replay: &Trace<Self>, recorded: &Trace<Self>) -> Option<Verdict>;
 
+    /// Whether faults of the `recorded` run have had no effect in `replay`, because they depend on
+    /// a command of the user. A fix may refuse such a command, so this only causes a warning.
+    fn has_fewer_faults(&self, _replay: &Trace<Self>, _recorded: &Trace<Self>) -> bool {
+        false
+    }
+
     // Shrinking.
 
     /// The size of a trace, as a report on shrinking states it.

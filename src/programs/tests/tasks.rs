@@ -146,6 +146,17 @@ fn a_replay_whose_fault_no_longer_happens_is_vacuous() {
         folder.expect(replay, status, message);
     }
     folder.expect("test c.toml --seeds 0", 3, "so it tests nothing");
+
+    // This bug needs a command twice, and after the edit it works only once.
+    let twice = format!("sh -c \"if test -e once; then {clear}; else touch once; fi\"");
+    let folder = with_fault(&twice, "true");
+    report(&folder, "--seeds 0..5 --save bug.json", 1);
+    let buggy = folder.read("c.toml");
+    for (new, warns) in [("true", false), ("false", true)] {
+        folder.write("c.toml", &buggy.replace(&clear, new));
+        let printed = folder.expect(replay, 0, "no longer occurs");
+        assert_eq!(printed.contains("some of its faults take no effect"), warns, "{printed}");
+    }
 }
 
 fn an_undo_that_fails_hides_no_outage() {

@@ -45,13 +45,16 @@ impl<T: Show> KeptTrace<T> {
 }
 
 /// The ways in which a search that has found no failure may have missed the bug of `recorded`.
-fn warnings<T: Show>(found: &Search<T>, recorded: &Trace<T>) -> Vec<ReplayWarning> {
+fn warnings<T: Show>(test: &T, found: &Search<T>, recorded: &Trace<T>) -> Vec<ReplayWarning> {
     let mut all = Vec::new();
     if found.has_lost_preemption {
         all.push(ReplayWarning::LostPreemption { schedules: found.schedules });
     }
     if found.trace.plan.aims.faults.len() < recorded.plan.aims.faults.len() {
         all.push(ReplayWarning::LostAim);
+    }
+    if test.has_fewer_faults(&found.trace, recorded) {
+        all.push(ReplayWarning::FewerFaults);
     }
     all
 }
@@ -121,7 +124,7 @@ impl<T: Show> Driver<'_, T> {
         if let Some(processor) = saved.trace.processor.if_foreign() {
             all.push(ReplayWarning::OtherProcessor { processor, schedules });
         }
-        all.extend(warnings(&found, &saved.trace));
+        all.extend(warnings(self.test, &found, &saved.trace));
         all.extend(lacking_settings.iter().cloned().map(ReplayWarning::OtherSetting));
         if let Owner::Gone(name) = owner {
             all.push(ReplayWarning::OwnerGone(name.clone()));
@@ -173,7 +176,7 @@ impl<T: Show> Driver<'_, T> {
             let is_foreign = foreign.is_some();
             notes.push(Note::ViolationGone { property: property.into(), schedules, is_foreign });
         }
-        notes.extend(warnings(&found, recorded).into_iter().map(Note::MayMissBug));
+        notes.extend(warnings(self.test, &found, recorded).into_iter().map(Note::MayMissBug));
         if let Some(own) = &mut own {
             self.replayer().judge_replay(own, recorded);
         }
