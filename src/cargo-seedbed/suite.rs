@@ -84,10 +84,16 @@ impl Suite {
             let id = &kept.saved.test.id;
             let owner = self.owner(id);
             let owner_id = owner.map(|index| &self.cases[index].id);
-            if owner_id.is_none() && self.is_filtered {
-                left_out += 1;
-            } else if owner_id != Some(id) {
-                self.notes.push(self.note_on_other_test(&kept, owner_id, line));
+            if owner_id != Some(id) {
+                // The filter may have left out the trace's own test, so no assignment is advised.
+                if !self.is_filtered {
+                    self.notes.push(self.note_on_other_test(&kept, owner_id, line));
+                } else if let Some(namesake) = owner_id {
+                    let path = kept.path.display();
+                    self.notes.push(format!("{path} is replayed by `{namesake}`: it is of `{id}`"));
+                } else {
+                    left_out += 1;
+                }
                 kept.owner = Owner::Related;
             }
             if let Some(index) = owner {
