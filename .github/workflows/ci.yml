@@ -6,9 +6,11 @@ jobs:
   test:
     runs-on: ubuntu-latest
     # Debian has packages of the servers and the browser that the tests need, which .ci/run installs.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with: { node-version-file: .ci/web/package.json }
       - run: rustup component add clippy rustfmt
       - run: .ci/run
   platforms:
@@ -18,10 +20,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal
-      - run: cargo +1.95 test --locked --no-fail-fast | tee "$RUNNER_TEMP/test.log"
+      - run: rustup toolchain install 1.100 --profile minimal
+      - run: cargo +1.100 test --locked --no-fail-fast | tee "$RUNNER_TEMP/test.log"
         shell: bash
-      - run: RUSTUP_TOOLCHAIN=1.95 .ci/slow "$RUNNER_TEMP/test.log" --locked
+      - run: RUSTUP_TOOLCHAIN=1.100 .ci/slow "$RUNNER_TEMP/test.log" --locked
         shell: bash
   arm64:
     strategy:
@@ -29,7 +31,7 @@ jobs:
       # The libraries of Debian 13 use pointer authentication and `clone3`.
       matrix: { debian: [bookworm, trixie] }
     runs-on: ubuntu-24.04-arm
-    container: rust:1.95-${{ matrix.debian }}
+    container: rust:1.100-${{ matrix.debian }}
     steps:
       - uses: actions/checkout@v7
       - run: cargo test --locked --no-fail-fast

@@ -12,10 +12,10 @@ jobs:
         include:
           # The program needs the glibc of its build. The container's is older than the runner's.
           - os: ubuntu-24.04
-            container: rust:1.95-bookworm
+            container: rust:1.100-bookworm
             target: x86_64-unknown-linux-gnu
           - os: ubuntu-24.04-arm
-            container: rust:1.95-bookworm
+            container: rust:1.100-bookworm
             target: aarch64-unknown-linux-gnu
           - { os: macos-latest, target: aarch64-apple-darwin }
     runs-on: ${{ matrix.os }}
@@ -24,9 +24,9 @@ jobs:
       TARGET: ${{ matrix.target }}
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal --target "$TARGET"
+      - run: rustup toolchain install 1.100 --profile minimal --target "$TARGET"
       - run: >-
-          cargo +1.95 build --locked --release --target "$TARGET"
+          cargo +1.100 build --locked --release --target "$TARGET"
           -p models --bin seedbed -p cargo-seedbed --example cargo-seedbed
       - name: Every scenario has its expected verdict
         run: |

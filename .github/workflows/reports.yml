@@ -25,7 +25,7 @@ jobs:
     runs-on: ubuntu-latest
     # Debian has packages of the servers that the tests need, which .ci/nightly installs.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # One part mounts image files.
       options: ${{ matrix.part == 'file_systems' && '--privileged --volume /dev:/dev' || '' }}
     steps:

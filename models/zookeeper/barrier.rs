@@ -57,7 +57,7 @@ impl Recipe for Barrier {
             if all.iter().filter(|it| it.call.number == link.call.number).count() >= self.0 {
                 return Ok(Break(mine));
             }
-            let seen = Some(all).filter(|_| !link.has(Bug::MissedWatch));
+            let seen = if link.has(Bug::MissedWatch) { None } else { Some(all) };
             ask(Request::WatchChildren(seen)).await?;
             link.mark(WOKEN, link.me);
             Ok(if link.has(Bug::NoRecount) { Break(mine) } else { Continue(()) })

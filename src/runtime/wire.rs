@@ -11,7 +11,7 @@ use crate::world::{Model, Msg, Sort};
 
 /// Encodes a value.
 pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(value).expect("messages and disks are plain values")
+    postcard::to_vec(value).expect("messages and disks are plain values")
 }
 
 /// Decodes a value; `None` if the bytes are invalid or incomplete.

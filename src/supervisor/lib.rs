@@ -77,6 +77,7 @@ mod core_files;
 mod devices;
 #[doc(hidden)]
 pub mod disk;
+mod function_names;
 mod identity;
 mod launch;
 #[cfg(supervised)]

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::function_names;
+
 /// A preemption point: an instruction of a program or of one of its libraries, before which a
 /// thread can be preempted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,12 +23,14 @@ pub struct Site {
     /// The instruction's address in `file`, as `addr2line` and `objdump` show it.
     pub offset: u64,
     /// The function that contains the instruction, unless the file lacks symbols.
+    #[serde(default, deserialize_with = "function_names::read_one")]
     pub function: Option<String>,
     /// Why the instruction is a preemption point.
     pub kind: SiteKind,
     /// The innermost callers with which a pass counts, without those of a language's runtime. If
     /// there are none, each pass counts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "function_names::read_all")]
     pub callers: Vec<String>,
 }
 

@@ -99,12 +99,11 @@ pub struct Mix {
 impl Hasher for Mix {
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
-        let mut words = bytes.chunks_exact(8);
-        for word in &mut words {
-            let word = <[u8; 8]>::try_from(word).expect("eight bytes");
-            self.write_u64(u64::from_le_bytes(word));
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            self.write_u64(u64::from_le_bytes(*word));
         }
-        words.remainder().iter().for_each(|byte| self.write_u8(*byte));
+        rest.iter().for_each(|byte| self.write_u8(*byte));
     }
 
     #[inline]

@@ -161,7 +161,7 @@ edition = "2024"
 
 [dependencies]
 crc32fast = "1.5"
-{used}mutants = {{ path = {own:?}, default-features = false, features = ["worker"] }}
+{used}mutants = {{ path = {own:?}, features = ["worker"] }}
 seedbed = {{ path = {root:?} }}
 serde = {{ version = "1", features = ["derive"] }}
 

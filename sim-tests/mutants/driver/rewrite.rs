@@ -222,7 +222,7 @@ impl Rewriter<'_> {
             Expr::Match(cases) => {
                 self.visit_expr(&cases.expr);
                 for arm in &cases.arms {
-                    if let Some((_, guard)) = &arm.guard {
+                    if let syn::Pat::Guard(syn::PatGuard { guard, .. }) = &arm.pat {
                         if without_bugs(guard) == Some(false) {
                             continue;
                         }

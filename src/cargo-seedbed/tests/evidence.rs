@@ -10,7 +10,7 @@ pub fn an_early_exit_is_vacuous() {
     assert_eq!(ended.of_tests("/name"), names);
     assert_eq!(ended.of_tests("/verdict"), ["vacuous"; 4]);
 
-    let binary = "$(find target/debug/deps -name 'fixture-*' -type f -executable)";
+    let binary = "$(find target/debug -name 'fixture-*' -type f -executable)";
     let stress =
         |test| project.run(&format!("cargo seedbed stress --seeds 0..10 -- {binary} {test}"));
     stress("plain_sum").expect(0, &[]);

@@ -30,8 +30,9 @@ pub fn a_test_has_its_folder_and_variables_and_changes_nothing() {
                 --lib --test custom world";
     let ended = project.run(line).expect(0, &["has a custom harness"]);
     assert_eq!(ended.of_tests("/seeds"), [15; 4]);
-    let files = ["lib.rs", "new", "moved", "of-custom", "target/debug/deps/new"];
-    assert_eq!(files.map(|it| project.path(it).exists()), [true, false, false, false, false]);
+    let files = ["lib.rs", "new", "moved", "of-custom"];
+    assert_eq!(files.map(|it| project.path(it).exists()), [true, false, false, false]);
+    project.run("! find target -name new | grep .").expect(0, &[]);
 }
 
 pub fn native_runs_tell_a_difference_from_a_flaky_test() {

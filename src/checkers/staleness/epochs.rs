@@ -120,7 +120,7 @@ fn within(spans: &[Span]) -> impl Iterator<Item = usize> + '_ {
             let mut at = begins.partition_point(|begin| *begin < other.begins) + 1;
             while at < sums.len() {
                 sums[at] += 1;
-                at += at & at.wrapping_neg();
+                at += at.isolate_lowest_one();
             }
             added += 1;
         }

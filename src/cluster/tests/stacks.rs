@@ -48,9 +48,9 @@ fn a_deadlock_lists_where_each_thread_waits() {
         "the threads of c1:",
         "in the test harness",
         "(c1) waits for the end of thread ",
-        "JoinHandle<T>::join\n",
+        "JoinHandle<_>::join\n",
         "(reader) waits for the futex at 0x",
-        "Receiver<T>::recv\n",
+        "Receiver<_>::recv\n",
         "in cluster::stacks::receive_nothing\n",
     ];
     let message = expect(cluster, 0..1, &parts);

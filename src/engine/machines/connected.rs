@@ -304,7 +304,7 @@ impl Model for Connected<Arc<dyn Model>> {
         }
         let packet = self.values.packet(Msg(number));
         let packet = packet.map(|msg| self.inner.write(sort, msg.0), |it| it);
-        postcard::to_stdvec(&packet).expect("packets are plain values")
+        postcard::to_vec(&packet).expect("packets are plain values")
     }
 
     fn read(&self, sort: Sort, bytes: &[u8]) -> Option<u32> {

@@ -21,9 +21,10 @@ thread_local! {
 /// A copy of a value with its identifiers permuted.
 pub(crate) fn renamed<T: Serialize + DeserializeOwned>(value: &T, names: Names) -> T {
     NAMES.set(Some(names));
-    let bytes = postcard::to_stdvec(value);
+    let bytes = postcard::to_vec(value);
     NAMES.set(None);
-    let copy = bytes.and_then(|bytes| postcard::from_bytes(&bytes));
+    let bytes = bytes.unwrap_or_else(|wrong| panic!("the value can't be serialized: {wrong}"));
+    let copy = postcard::from_bytes(&bytes);
     copy.unwrap_or_else(|wrong| panic!("what is written can be read again: {wrong}"))
 }
 

@@ -125,7 +125,9 @@ fn in_order<V: Value>(calls: &[&Call<Op<V>, Ret<V>>], ranks: &Ranks) -> Shortcut
             if let Some(later) = latest.filter(|later| calls[call].precedes(calls[*later])) {
                 return wrong_way_round(calls, call, (later, ranks[later].1));
             }
-            latest = latest.max(Some(call).filter(|_| !only_reads || calls[call].op == Op::Read));
+            if !only_reads || calls[call].op == Op::Read {
+                latest = latest.max(Some(call));
+            }
         }
     }
     // A read whose response is unknown fits wherever real time puts it.

@@ -293,7 +293,8 @@ impl Run<'_> {
 
     fn partition(&self, (begins, ends, text): &(usize, usize, String)) -> Value {
         let partition = self.world(*begins).system.partition.expect("it begins in this row");
-        let heals = Some(ends).filter(|_| self.world(*ends).system.partition != Some(partition));
+        let is_healed = self.world(*ends).system.partition != Some(partition);
+        let heals = if is_healed { Some(ends) } else { None };
         let nodes = self.diagram.nodes as u8;
         let links =
             NodeId::all(nodes).flat_map(|from| NodeId::all(nodes).map(move |to| (from, to)));

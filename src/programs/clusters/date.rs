@@ -26,7 +26,7 @@ fn days() -> impl Iterator<Item = (u16, u8, u8)> {
 fn seconds_of(text: &str) -> Option<u64> {
     let Datetime { date, time, offset } = text.parse().ok()?;
     let date = date.map(|it| (it.year, it.month, it.day))?;
-    let time = time.map_or([0; 3], |it| [it.hour, it.minute, it.second]);
+    let time = time.map_or([0; 3], |it| [it.hour, it.minute, it.second.unwrap_or(0)]);
     let within_day = time.into_iter().fold(0, |sum, part| 60 * sum + u64::from(part));
     let ahead = if let Some(Offset::Custom { minutes }) = offset { minutes } else { 0 };
     let local = DAY * days().position(|day| day == date)? as u64 + within_day;

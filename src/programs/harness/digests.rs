@@ -15,7 +15,7 @@ pub fn digest_of_file(path: &Path) -> Option<String> {
     use std::sync::{Mutex, PoisonError};
     use std::time::SystemTime;
 
-    use sha2::{Digest, Sha256};
+    use super::sha256::Sha256;
 
     /// A file's canonical path, size and time of modification.
     type Version = (PathBuf, u64, SystemTime);
@@ -29,9 +29,9 @@ pub fn digest_of_file(path: &Path) -> Option<String> {
     if let Some(digest) = known.get(&version) {
         return Some(digest.clone());
     }
-    let mut digest = Sha256::new();
+    let mut digest = Sha256::default();
     std::io::copy(&mut file, &mut digest).ok()?;
-    let digest = format!("{:x}", digest.finalize());
+    let digest = digest.hex();
     known.insert(version, digest.clone());
     Some(digest)
 }

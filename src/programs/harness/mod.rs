@@ -15,7 +15,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
-//! | `processor`, `executable`, `digests` | kinds of processor, and the files of programs |
+//! | `processor`, `executable`, `sha256`, `digests` | processors, and the files of programs |
 //! | `one_shot` | a command that runs to its exit |
 //! | `front_end`, `points`, `topology`, `settings`, `limits`, `options` | the options of a test |
 //! | `queue`, `latency`, `period` | the parts of an event loop |
@@ -62,6 +62,8 @@ mod report;
 pub mod schedules;
 pub mod scratch;
 pub mod settings;
+#[cfg(feature = "cli")]
+pub mod sha256;
 pub mod shard;
 pub mod show;
 pub mod shrink;

@@ -5,11 +5,11 @@ use std::path::{self, Path, PathBuf};
 use std::sync::OnceLock;
 
 use seedbed_supervisor::Launch;
-use sha2::{Digest, Sha256};
 
 use crate::harness::digests::{Digests, digest_of_file};
 use crate::harness::executable::refuse_foreign;
 use crate::harness::preemptions::PreemptionPoints;
+use crate::harness::sha256::Sha256;
 
 /// The environment variables that programs inherit, because interpreters find their files by them.
 /// Any other variable would make a run depend on the shell from which it was started.
@@ -62,10 +62,9 @@ impl Program {
             }
         })?;
         refuse_foreign(name, &executable)?;
-        let mut digest = Sha256::new();
+        let mut digest = Sha256::default();
         let executable = add_file(&mut digest, &executable)?;
-        let mut file_digests =
-            Digests::from([(name.into(), format!("{:x}", digest.clone().finalize()))]);
+        let mut file_digests = Digests::from([(name.into(), digest.hex())]);
         let mut arguments = Vec::new();
         for word in words {
             digest.update([0]);
@@ -82,7 +81,7 @@ impl Program {
                 arguments.push(word.clone());
             }
         }
-        let digest = format!("{:x}", digest.finalize());
+        let digest = digest.hex();
         Ok(Program {
             digest,
             file_digests,

@@ -25,7 +25,7 @@ where
 }
 
 fn write<T: Any + Serialize>(value: &dyn Any) -> Vec<u8> {
-    postcard::to_stdvec(downcast::<T>(value)).expect("messages and disks are plain values")
+    postcard::to_vec(downcast::<T>(value)).expect("messages and disks are plain values")
 }
 
 fn read<T: Value + DeserializeOwned>(bytes: &[u8]) -> Option<Box<dyn Erased>> {

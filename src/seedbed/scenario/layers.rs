@@ -233,8 +233,9 @@ pub(super) fn over_connections(params: Params) -> Params {
 /// Encodes a record after a digest of its types, which its bytes don't tell.
 fn encode_record<R: Any + Serialize>(record: &dyn Any) -> Vec<u8> {
     let record: &R = record.downcast_ref().expect("it is a record of the protocol");
-    let types = schema::digest(record).to_le_bytes();
-    postcard::to_extend(record, types.to_vec()).expect("records are plain values")
+    let mut bytes = schema::digest(record).to_le_bytes().to_vec();
+    postcard::to_extend(record, &mut bytes).expect("records are plain values");
+    bytes
 }
 
 fn decode_record<R: Any + Serialize + DeserializeOwned>(bytes: &[u8]) -> Option<Box<dyn Any>> {

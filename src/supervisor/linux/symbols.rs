@@ -23,8 +23,7 @@ struct Function {
 
 impl Function {
     fn name(&self) -> String {
-        let demangle = || format!("{:#}", rustc_demangle::demangle(&self.mangled_name));
-        self.name.get_or_init(demangle).clone()
+        self.name.get_or_init(|| crate::function_names::demangle(&self.mangled_name)).clone()
     }
 }
 

@@ -20,6 +20,7 @@ mod facts;
 mod failures;
 #[cfg(supervised)]
 mod filters;
+mod function_names;
 #[cfg(supervised)]
 mod inputs;
 #[cfg(supervised)]

@@ -21,7 +21,9 @@ fn spin_until(turn: u32) {
 fn threads_that_spin_for_each_other_take_turns_and_repeat() {
     let launch = guest(|| {
         let began = Instant::now();
-        let play = |turns: [u32; 2]| {
+        // Each thread has its own copy. A spinning thread may also be woken by a change of memory
+        // that one of its registers points to, and would then spin once more.
+        let play = move |turns: [u32; 2]| {
             for turn in turns {
                 spin_until(turn);
                 println!("{turn} at {:?}", began.elapsed());
@@ -30,7 +32,7 @@ fn threads_that_spin_for_each_other_take_turns_and_repeat() {
             }
         };
         thread::scope(|scope| {
-            scope.spawn(|| play([1, 3]));
+            scope.spawn(move || play([1, 3]));
             play([0, 2]);
         });
     });

@@ -36,7 +36,7 @@ pub(super) struct Packet {
 
 impl Packet {
     pub fn bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).expect("it is plain data")
+        postcard::to_vec(self).expect("it is plain data")
     }
 
     /// Expands the states with cache misses, so that this process has the sender's values and

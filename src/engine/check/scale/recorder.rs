@@ -82,7 +82,7 @@ impl Recorder {
         let digest = digest_of(&entry);
         let mut log = self.log();
         if log.known.insert(digest) {
-            postcard::to_io(&entry, &mut log.unsaved).expect("it is plain data");
+            postcard::to_extend(&entry, &mut log.unsaved).expect("it is plain data");
         }
         drop(log);
         result.unwrap_or_else(|payload| panic::resume_unwind(payload))

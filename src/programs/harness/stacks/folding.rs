@@ -6,7 +6,9 @@ use super::frame::{Frame, Owner};
 use crate::harness::text::excerpt;
 
 /// The functions in which the test harness waits for a node's closure. Their callers are left out.
-const HARNESS: [&str; 2] = ["seedbed_cluster::node::run", "test::test_main_static"];
+/// The harness of older compilers has `test_main_static`.
+const HARNESS: [&str; 3] =
+    ["seedbed_cluster::node::run", "test::test_main_env_args", "test::test_main_static"];
 /// The crate whose frames below a task of the user are the same for all tasks.
 const EXECUTOR: &str = "tokio";
 

@@ -38,7 +38,7 @@ impl<'a> DebugInfo<'a> {
             while let Ok(Some(addr2line::Frame { function, location, .. })) = found.next() {
                 let name = function.map(|function| function.name.to_string_lossy());
                 frames.push(Frame {
-                    function: name.map(|name| format!("{:#}", rustc_demangle::demangle(&name))),
+                    function: name.map(|name| crate::function_names::demangle(&name)),
                     file: location.as_ref().and_then(|it| it.file).map(PathBuf::from),
                     line: location.and_then(|it| it.line),
                     ..unknown.clone()

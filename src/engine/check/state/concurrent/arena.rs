@@ -90,7 +90,7 @@ impl<T: Default> Arena<T> {
             let offset = next % Self::LEN;
             (offset > 0 && offset + len <= Self::LEN).then_some(next + len)
         };
-        let begin = match self.next.fetch_update(Ordering::AcqRel, Ordering::Acquire, after) {
+        let begin = match self.next.try_update(Ordering::AcqRel, Ordering::Acquire, after) {
             Ok(begin) => begin,
             // A long slice gets a chunk of its own, so that the rest of the current one is used.
             Err(_) if len > Self::LEN / 4 => self.chunks.add(new_chunk(len)) * Self::LEN,

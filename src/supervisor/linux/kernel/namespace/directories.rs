@@ -95,7 +95,7 @@ fn entries_at(listed: &Path, is_real_process: bool) -> Result<Vec<(OsString, Ent
         opened.of_tracer_if("listing a directory", |errno| errno != Errno::ENOENT)?;
     let device = Identity::of(&metadata).0;
     let entries = listing.flatten().map(|entry| {
-        let file = Some(Identity(device, entry.ino())).filter(|_| !is_real_process);
+        let file = if is_real_process { None } else { Some(Identity(device, entry.ino())) };
         let kind = entry.file_type().map_or(libc::DT_UNKNOWN, kind_of);
         (entry.file_name(), Entry { file, kind })
     });
