@@ -5,14 +5,25 @@
 //! A trace finds its preemptions again by these names, after an edit or with another compiler. So a
 //! *plain* name has neither: `<a::Cache<u32>>::get::<u8>::{closure#1}` and
 //! `a::Cache<K>::get::{{closure}}` both become `a::Cache<_>::get::{{closure}}`.
+//!
+//! The provided methods of a trait, and those of a blanket implementation, still get two names: v0
+//! names the implementing type, and the legacy mangling does not.
 
 use serde::{Deserialize, Deserializer};
 
 /// The functions that drop a value. Their plain names keep its type, which tells what they do.
 const DROP_FUNCTIONS: [&str; 2] = ["core::ptr::drop_glue", "core::ptr::drop_in_place"];
 
-/// The beginning of the paths of `Fn`, `FnMut` and `FnOnce`.
-const CALL_TRAITS: &str = "core::ops::function::Fn";
+/// The beginnings of the paths of traits that the standard library implements for users' types.
+const BLANKET_TRAITS: [&str; 4] = [
+    "alloc::string::ToString",
+    "core::convert::Into",
+    "core::future::into_future::IntoFuture",
+    "core::ops::function::Fn",
+];
+
+/// The beginning of the paths of all atomic types. Older compilers have a type for each width.
+const ATOMIC: &str = "core::sync::atomic::Atomic";
 
 /// The plain name of the function with this `symbol`. A symbol of another language stays as it is.
 #[cfg(target_os = "linux")]
@@ -35,15 +46,24 @@ fn plain(name: &str) -> String {
     if !name.contains("::") {
         return name.to_owned();
     }
-    let path = without_arguments(name, 0);
-    let is_shim = |part: &&str| part.starts_with("{shim:") || part.starts_with("{{reify.shim");
-    let parts = path.split("::").filter(|part| !is_shim(part)).map(|part| {
-        match part.strip_prefix("{closure#").and_then(|rest| rest.split_once('}')) {
-            Some((_, rest)) => format!("{{{{closure}}}}{rest}"),
-            None => part.replace("{{vtable.shim}}", ""),
+    let mut path = without_arguments(name, 0);
+    if let Some((_, method)) = path.strip_prefix(ATOMIC).and_then(|it| it.split_once("::")) {
+        path = format!("{ATOMIC}<_>::{method}");
+    }
+    Vec::from_iter(path.split("::").filter_map(plain_segment)).join("::")
+}
+
+/// One segment of a path, without the number that tells it from its siblings; `None` for a shim.
+fn plain_segment(segment: &str) -> Option<String> {
+    if segment.starts_with("{shim:") || segment.starts_with("{{reify.shim") {
+        return None;
+    }
+    for (numbered, plain) in [("{closure#", "{{closure}}"), ("{K#", "{{constant}}")] {
+        if let Some((_, rest)) = segment.strip_prefix(numbered).and_then(|it| it.split_once('}')) {
+            return Some(format!("{plain}{rest}"));
         }
-    });
-    Vec::from_iter(parts).join("::")
+    }
+    Some(segment.replace("{{vtable.shim}}", ""))
 }
 
 /// A `path` whose generic arguments are left out. It stands within `depth` pairs of brackets.
@@ -66,8 +86,9 @@ fn without_arguments(path: &str, depth: usize) -> String {
                 Some((of_trait, of_type)) => qualified(&format!("{of_type} as {of_trait}")),
                 None => qualified(&header),
             };
-        } else if let Some(function) = result.strip_suffix("::") {
-            result = function.to_owned();
+        } else if result.ends_with("::") || result.ends_with('}') {
+            // The legacy mangling has nothing in the place of a function's arguments.
+            result.truncate(result.trim_end_matches("::").len());
         } else if result.ends_with(|letter: char| letter.is_alphanumeric() || letter == '_') {
             result += "<_>";
         } else {
@@ -82,7 +103,9 @@ fn without_arguments(path: &str, depth: usize) -> String {
 fn qualified(header: &str) -> String {
     match header.rsplit_once(" as ") {
         // Such a function only calls another one, and belongs to the standard library.
-        Some((_, of_trait)) if of_trait.starts_with(CALL_TRAITS) => of_trait.replace("<_>", ""),
+        Some((_, of_trait)) if BLANKET_TRAITS.iter().any(|it| of_trait.starts_with(it)) => {
+            of_trait.replace("<_>", "")
+        }
         Some(_) => format!("<{header}>"),
         // Only the standard library has methods of primitive types.
         None if header.starts_with('[') => "core::slice".to_owned(),

@@ -25,6 +25,18 @@ fn both_manglings_give_one_name() {
         ["a::e::<impl c::D for a::B>::f", "<a::B as c::D>::f", "<a::B as c::D>::f"],
         ["core::slice::<impl [T]>::iter", "<[a::B]>::iter", "core::slice::iter"],
         ["core::ptr::mut_ptr::<impl *mut T>::read", "<*mut a::B>::read", "core::ptr::read"],
+        ["a::T::{{constant}}::f", "a::T::{K#0}::f", "a::T::{{constant}}::f"],
+        ["a::f::{{closure}}", "a::f::{closure#0}<i32>", "a::f::{{closure}}"],
+        [
+            "core::sync::atomic::AtomicUsize::swap",
+            "<core::sync::atomic::Atomic<usize>>::swap",
+            "core::sync::atomic::Atomic<_>::swap",
+        ],
+        [
+            "<T as core::convert::Into<U>>::into",
+            "<a::B as core::convert::Into<u8>>::into",
+            "core::convert::Into::into",
+        ],
         ["core::num::<impl u8>::pow", "<u8>::pow", "core::primitive::u8::pow"],
         [
             "core::ptr::drop_in_place<a::Guard<u8>>",
