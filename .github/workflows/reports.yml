@@ -30,6 +30,8 @@ jobs:
       options: ${{ matrix.part == 'file_systems' && '--privileged --volume /dev:/dev' || '' }}
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with: { node-version-file: .ci/web/package.json }
       - if: matrix.part == 'databases' || matrix.part == 'crashes'
         uses: mamba-org/setup-micromamba@v3
       - run: .ci/nightly ${{ matrix.part }}

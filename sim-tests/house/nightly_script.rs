@@ -12,10 +12,11 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 13] = [
+const PROGRAMS: [(&str, &str); 14] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
+    ("node", "echo true"),
     ("sudo", ""),
     (".ci/arm64/run", ""),
     (".ci/arm64/examples", ""),
