@@ -13,7 +13,7 @@
 //! first revision. The documentation of each revision says what it adds.
 //!
 //! On x86-64, a node in each of these runtimes has given the same run 20 times, without special
-//! settings: Go 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 20, Deno 2.8, Bun 1.3, OpenJDK
+//! settings: Go 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 26, Deno 2.8, Bun 1.3, OpenJDK
 //! 17, .NET 10 and Erlang/OTP 29. On arm64, seedbed has run only under emulation, and its
 //! `docs/workflow/containers-and-macs.md` has the limits that differ from those below.
 //!
