@@ -13,6 +13,8 @@ import sys
 import tempfile
 import tomllib
 from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypedDict
@@ -24,6 +26,15 @@ COMMAND_OPTIONS = ["--seeds=0..10"]
 FLAKY_SECONDS = 60
 # The least share of the tests that pass natively which must pass here, or fail by a real bug.
 SHARE_MIN = 0.95
+# Each crate is built and run as by its authors, without the settings of seedbed's own build.
+# A backtrace takes so long that it changes which seeds fail.
+UNSET_VARIABLES = [
+    "CARGO_TARGET_DIR",
+    "CARGO_PROFILE_DEV_CODEGEN_UNITS",
+    "RUSTFLAGS",
+    "RUST_BACKTRACE",
+    "RUST_TEST_THREADS",
+]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -33,6 +44,7 @@ class Crate:
     targets: str = "--tests"
     arguments: list[str] = field(default_factory=list)
     bugs: list[str] = field(default_factory=list)
+    found_by_default: list[str] = field(default_factory=list)
     is_held_out: bool = False
 
     def title(self) -> str:
@@ -54,6 +66,20 @@ class Command:
     words: list[str]
 
 
+class Stream(TypedDict):
+    text: str
+
+
+class Run(TypedDict):
+    stdout: Stream
+    stderr: Stream
+
+
+class Failure(TypedDict):
+    run: Run
+    trace: str | None
+
+
 class Test(TypedDict):
     """The result of one test, as `--json` has it."""
 
@@ -64,7 +90,9 @@ class Test(TypedDict):
     failed_seeds: int
     preemptions: int
     native: dict[str, int]
+    failure: Failure | None
     report: list[str]
+    seconds: float
     seconds_to_failure: float | None
 
 
@@ -94,10 +122,11 @@ def title_of(test: Test) -> str:
     return " ".join(filter(None, [test["binary"], test["name"]]))
 
 
-@dataclass
-class Measurement:
+@dataclass(frozen=True)
+class Scratch:
+    """A folder outside any workspace, for sources, builds and results."""
+
     folder: Path
-    errors: list[str] = field(default_factory=list)
 
     def build(self, crate: Crate) -> Path:
         """Unpacks the published archive of `crate`, builds its tests, and returns its folder."""
@@ -111,15 +140,41 @@ class Measurement:
         prepare(["cargo", "test", "--no-run", crate.targets, *crate.arguments], folder)
         return folder
 
-    def run(self, folder: Path, name: str, words: list[str]) -> tuple[list[Test], float]:
+    def run(
+        self,
+        folder: Path,
+        name: str,
+        words: list[str],
+        program: str = "cargo-seedbed",
+        timeout: float | None = None,
+    ) -> tuple[list[Test], float]:
         """Returns the results of `cargo seedbed` with these `words`, and its CPU seconds."""
         begin = cpu_seconds()
-        command = ["cargo-seedbed", words[0], "--json", *words[1:]]
-        ended = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+        command = [program, words[0], "--json", *words[1:]]
+        ended = subprocess.run(
+            command, cwd=folder, capture_output=True, text=True, check=False, timeout=timeout
+        )
         if ended.returncode not in (0, 1, 3):
             sys.exit(f"{command} fails in {folder}:\n{ended.stderr}")
         (self.folder / f"{name}.json").write_text(ended.stdout)
         return json.loads(ended.stdout)["tests"], cpu_seconds() - begin
+
+
+@contextmanager
+def open_scratch(folder: Path | None) -> Iterator[Scratch]:
+    """Uses `folder` or else a temporary one, and removes settings that would change a result."""
+    for variable in UNSET_VARIABLES:
+        os.environ.pop(variable, None)
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as temporary:
+        scratch = Scratch(Path(folder or temporary).resolve())
+        scratch.folder.mkdir(exist_ok=True)
+        yield scratch
+
+
+@dataclass
+class Measurement:
+    scratch: Scratch
+    errors: list[str] = field(default_factory=list)
 
     def reject(self, test: Test, reason: str) -> None:
         self.errors.append("\n    ".join([f"{title_of(test)}: {reason}", *test["report"]]))
@@ -137,13 +192,22 @@ class Measurement:
         self.reject(test, f"it is {test['verdict']}, and no bug explains that")
         return "unexplained"
 
+    def require_finds(self, crate: Crate, tests: list[Test]) -> None:
+        verdicts = {title_of(test): test["verdict"] for test in tests}
+        for title in crate.found_by_default:
+            verdict = verdicts.get(title, "missing")
+            if verdict != "flaky":
+                self.errors.append(f"{title}: it is {verdict}, but the defaults must find it flaky")
+
     def crates(self, crates: list[Crate]) -> None:
         columns = ["fail natively", "pass", "real bugs", "no verdict", "unexplained", "seeds"]
         table("crate", *columns, "CPU s")
         total: Counter[str] = Counter()
         for crate in crates:
-            words = ["test", crate.targets, *crate.arguments, *CRATE_OPTIONS]
-            tests, seconds = self.run(self.build(crate), crate.name, words)
+            options = [] if crate.found_by_default else CRATE_OPTIONS
+            words = ["test", crate.targets, *crate.arguments, *options]
+            tests, seconds = self.scratch.run(self.scratch.build(crate), crate.name, words)
+            self.require_finds(crate, tests)
             counts = Counter(self.column_of(crate, test) for test in tests)
             counts["seeds"] = sum(test["seeds"] for test in tests)
             row(crate.title(), *(counts[column] for column in columns), round(seconds))
@@ -161,7 +225,8 @@ class Measurement:
         for flaky in flaky_tests:
             words = ["test", flaky.targets, *flaky.arguments, f"--for={FLAKY_SECONDS}s"]
             words += ["--test-threads=1", "--", "--exact", flaky.test]
-            [test], seconds = self.run(self.build(flaky), f"flaky-{flaky.name}", words)
+            folder = self.scratch.build(flaky)
+            [test], seconds = self.scratch.run(folder, f"flaky-{flaky.name}", words)
             has_symptom = any(re.search(flaky.symptom, line) for line in test["report"])
             is_found = test["verdict"] == "flaky" and has_symptom
             native = test["native"]
@@ -178,11 +243,11 @@ class Measurement:
     def commands(self, commands: list[Command]) -> None:
         table("suite", "verdict", "seeds", "preemptions", "CPU s")
         for command in commands:
-            folder = self.folder / command.name
+            folder = self.scratch.folder / command.name
             folder.mkdir(exist_ok=True)
             prepare(["sh", "-ec", command.preparation], folder)
             words = ["stress", *COMMAND_OPTIONS, "--", *command.words]
-            [test], seconds = self.run(folder, command.name, words)
+            [test], seconds = self.scratch.run(folder, command.name, words)
             row(command.name, test["verdict"], test["seeds"], test["preemptions"], round(seconds))
             if test["verdict"] != "passed":
                 self.reject(test, f"it is {test['verdict']}")
@@ -202,14 +267,8 @@ def main() -> None:
         suites[kind] = named if options.only in (None, kind) else []
     if not any(suites.values()):
         parser.error("no entry is selected")
-    # Each crate is built as its authors build it, without the settings of seedbed's own build.
-    # A backtrace takes so long that it changes which seeds fail.
-    unset = ["CARGO_TARGET_DIR", "CARGO_PROFILE_DEV_CODEGEN_UNITS", "RUSTFLAGS", "RUST_BACKTRACE"]
-    for variable in unset:
-        os.environ.pop(variable, None)
-    with tempfile.TemporaryDirectory(dir="/var/tmp") as temporary:
-        measurement = Measurement(Path(options.folder or temporary).resolve())
-        measurement.folder.mkdir(exist_ok=True)
+    with open_scratch(options.folder) as scratch:
+        measurement = Measurement(scratch)
         if suites["flaky"]:
             measurement.flaky_tests([FlakyTest(**entry) for entry in suites["flaky"]])
         if suites["command"]:
