@@ -8,10 +8,14 @@ use seedbed_programs::harness::executable::refuse_foreign;
 use seedbed_programs::harness::text::quoted;
 use seedbed_support::corpus::default_corpus;
 use seedbed_support::output::FAILURES;
+use seedbed_support::parse::parse_threads;
 use serde::{Deserialize, Serialize};
 
 /// The subfolder of the regression traces that has those of commands.
 const SUBFOLDER_OF_COMMANDS: &str = "commands";
+
+/// What a report has in the place of a test's name, for the tests of a binary together.
+pub const TOGETHER: &str = "[tests together]";
 
 /// The name of a test, which outlasts a rebuild.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -20,9 +24,17 @@ pub struct Id {
     pub binary: String,
     /// The test within the binary; `None` if all of it is one test.
     pub name: Option<String>,
+    /// Whether this stands for several tests of the binary, which run together in one process.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_together: bool,
 }
 
 impl Id {
+    /// The id of a binary or a command that is one test.
+    pub fn of_binary(binary: String) -> Id {
+        Id { binary, name: None, is_together: false }
+    }
+
     /// The name of the test's function, without its modules.
     pub fn function(&self) -> Option<&str> {
         self.name.as_ref()?.rsplit("::").next()
@@ -32,6 +44,9 @@ impl Id {
 impl Display for Id {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.binary)?;
+        if self.is_together {
+            write!(f, " {TOGETHER}")?;
+        }
         self.name.iter().try_for_each(|name| write!(f, " {name}"))
     }
 }
@@ -63,6 +78,13 @@ impl Invocation {
     pub fn variable(&self, name: &str) -> Option<&str> {
         self.environment.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
+
+    /// The value of `RUST_TEST_THREADS`, if that is set.
+    pub fn test_threads(&self) -> Result<Option<usize>, String> {
+        let Some(value) = self.variable("RUST_TEST_THREADS") else { return Ok(None) };
+        let threads = parse_threads(value);
+        threads.map(Some).map_err(|reason| format!("RUST_TEST_THREADS={value}: {reason}"))
+    }
 }
 
 /// What runs the test within its process.
@@ -85,7 +107,7 @@ impl Harness {
             Harness::Custom => false,
             Harness::Unknown => begins_like_libtest(output),
         };
-        is_libtest && !counts_a_pass(output)
+        is_libtest && passed_tests(output) == 0
     }
 }
 
@@ -97,13 +119,21 @@ fn begins_like_libtest(output: &str) -> bool {
     })
 }
 
-/// Whether `output` has libtest's counts of results, with at least one pass. libtest writes these
+/// The greatest number of passed tests in a summary of libtest in `output`. libtest writes its
 /// counts at once, but the output of another thread may part them from the words `test result`.
-fn counts_a_pass(output: &str) -> bool {
-    output.match_indices(" passed; 0 failed; ").any(|(end, _)| {
-        let count = output[..end].rsplit_once(". ").map(|(_, count)| count.parse::<u64>());
-        matches!(count, Some(Ok(1..)))
-    })
+pub fn passed_tests(output: &str) -> usize {
+    let summaries = output.match_indices(" passed; 0 failed; ");
+    let counts = summaries.filter_map(|(end, _)| output[..end].rsplit_once(". ")?.1.parse().ok());
+    counts.max().unwrap_or(0)
+}
+
+/// The tests of one binary that run in one process, as under `cargo test`.
+#[derive(Clone, Default)]
+pub struct Group {
+    /// The names of the tests, in libtest's order.
+    pub tests: Vec<String>,
+    /// The most tests that may run at a time, if the user has limited that.
+    pub threads_max: Option<usize>,
 }
 
 /// A test that runs in a process of its own, and passes if that exits with 0.
@@ -114,6 +144,8 @@ pub struct Case {
     pub command: Vec<String>,
     pub invocation: Invocation,
     pub harness: Harness,
+    /// The tests of a case that runs several together. Any other case has none.
+    pub group: Group,
     /// The real paths of the user's folders in which a run's writes are private.
     pub private_folders: Vec<PathBuf>,
     /// Those of the private folders that cargo builds in.
@@ -134,6 +166,8 @@ pub struct Suite {
     pub is_filtered: bool,
     /// The number of tests that are left out for their `#[ignore]`.
     pub ignored: usize,
+    /// Whether the workspace has a configuration of nextest, which runs no tests together.
+    pub uses_nextest: bool,
     pub notes: Vec<String>,
 }
 
@@ -166,9 +200,10 @@ impl Case {
         let folder = invocation.folder.as_path();
         let checkout = folder.ancestors().find(|it| it.join(".git").exists());
         Ok(Case {
-            id: Id { binary: quoted(command), name: None },
+            id: Id::of_binary(quoted(command)),
             command: command.to_vec(),
             harness: Harness::Unknown,
+            group: Group::default(),
             private_folders: checkout.into_iter().chain([folder]).map(Path::to_owned).collect(),
             build_folders: Vec::new(),
             regressions: default_corpus().join(SUBFOLDER_OF_COMMANDS),
@@ -180,4 +215,26 @@ impl Case {
     pub fn with_arguments(&self, arguments: Vec<String>) -> Case {
         Case { invocation: Invocation { arguments, ..self.invocation.clone() }, ..self.clone() }
     }
+
+    /// The case that runs these `tests` of this binary together.
+    pub fn together(&self, tests: Vec<String>, threads_max: Option<usize>) -> Case {
+        let mut case = self.with_arguments(arguments_for(&tests, threads_max));
+        case.id = Id { is_together: true, ..Id::of_binary(case.id.binary) };
+        case.group = Group { tests, threads_max };
+        case
+    }
+
+    /// This case of tests together, with only these `tests`.
+    pub fn narrowed(&self, tests: Vec<String>) -> Case {
+        self.together(tests, self.group.threads_max)
+    }
+}
+
+/// The arguments with which libtest runs exactly these `tests`, on so many `threads` or else on its
+/// default number.
+pub fn arguments_for(tests: &[String], threads: Option<usize>) -> Vec<String> {
+    let mut arguments = ["--exact", "--nocapture", "--include-ignored"].map(str::to_owned).to_vec();
+    arguments.extend(threads.map(|threads| format!("--test-threads={threads}")));
+    arguments.extend_from_slice(tests);
+    arguments
 }

@@ -5,6 +5,7 @@ use seedbed_programs::harness::text::excerpt;
 use seedbed_support::parse::ENDLESS;
 use seedbed_support::shards::seeds_of;
 
+use crate::budget::TEST_TIME;
 use crate::cargo::{self, Found};
 use crate::case::{Case, Suite};
 use crate::options::{CommandLine, Options};
@@ -32,7 +33,7 @@ fn take_shard(options: &mut Options) -> Result<(), String> {
     if count as u64 > all.end - all.start {
         return Err(format!("{count} shards are too many for the seeds {all:?}"));
     }
-    options.shared.budget = options.budget();
+    options.shared.budget = options.shared.budget_or(TEST_TIME);
     options.shared.seeds = Some(seeds_of(index, count, &all));
     options.has_seeds_of_shard = true;
     Ok(())
@@ -77,7 +78,8 @@ pub fn test(mut options: Options, line: &CommandLine) -> Result<u8, String> {
     options.shared.jobs.jobs = options.shared.jobs.jobs.or(selection.test_threads);
     first.iter().try_for_each(|invocation| options.obey_test_threads(invocation))?;
     if selection.list {
-        let names = suite.cases.iter().map(|case| excerpt(&case.id.to_string(), usize::MAX));
+        let tests = suite.cases.iter().filter(|case| !case.id.is_together);
+        let names = tests.map(|case| excerpt(&case.id.to_string(), usize::MAX));
         console::print(&Vec::from_iter(names));
         return Ok(0);
     }

@@ -1,19 +1,22 @@
-//! Why a test that passes natively fails under every seed.
+//! Why a test that passes natively fails under nearly every seed.
 
 use std::fmt::{self, Display};
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
+use seedbed_programs::harness::date::Date;
+use seedbed_programs::harness::time::SECOND;
 use seedbed_supervisor::local::Denied;
+use seedbed_supervisor::{DelayPoint, Preemption};
 use serde::Serialize;
 
 use crate::kind::Trace;
 use crate::simulation::Simulation;
-use crate::simulation::machine::Machine;
+use crate::simulation::plan::{self, Plan};
 
-/// What the wall clock of a simulation shows at its start, since 1970.
-const EPOCH: Duration = Duration::from_secs(1_700_000_000);
+/// The most events of each kind that are delayed, to see whether a failure needs a fast machine.
+const DELAYS_MAX: u32 = 4;
 const UNKNOWN: &str = "the cause is not known";
 
 /// What is known of a difference between the simulation and the host. Only a run that passes
@@ -25,6 +28,8 @@ pub enum Cause {
     Date,
     /// The test passes with the host's number of processors.
     Processors(u8),
+    /// The test passes if its work takes time.
+    Speed,
     OtherMachine(SocketAddr),
     RefusedCall(&'static str),
     HiddenFile(PathBuf),
@@ -35,16 +40,24 @@ pub enum Cause {
 impl Cause {
     /// Runs `failure` on machines that are more like the host, and looks at what it was denied.
     pub fn of(simulation: &Simulation, failure: &Trace) -> Cause {
-        let passes = |change: &dyn Fn(&mut Machine<'_>)| {
+        let passes = |plan: &Plan, processors: Option<u8>| {
             let mut machine = simulation.machine();
-            change(&mut machine);
-            machine.run(&failure.plan).is_ok_and(|record| record.stop.is_none())
+            machine.processors = processors.unwrap_or(machine.processors);
+            machine.run(plan).is_ok_and(|record| record.stop.is_none())
         };
-        let today = (SystemTime::UNIX_EPOCH + EPOCH).elapsed().unwrap_or_default();
+        let today = failure.plan.with(|plan| plan.extra.date = Date::from(SystemTime::now()));
         let cores = std::thread::available_parallelism().map_or(1, |it| it.get().min(64) as u8);
+        let mut slower =
+            [DelayPoint::Start, DelayPoint::ClockReading].into_iter().flat_map(|point| {
+                (0..failure.run.usage.passes_of(point).min(DELAYS_MAX)).map(move |skips| {
+                    let delay = Preemption::delay_at(point, skips, SECOND as u32);
+                    failure.plan.with(|plan| plan::add_preemptions(plan, [delay]))
+                })
+            });
         match (failure.run.unreachable, failure.run.denied.last()) {
-            _ if passes(&|machine| machine.date = today.as_nanos() as i64) => Cause::Date,
-            _ if passes(&|machine| machine.processors = cores) => Cause::Processors(cores),
+            _ if passes(&today, None) => Cause::Date,
+            _ if passes(&failure.plan, Some(cores)) => Cause::Processors(cores),
+            _ if slower.any(|plan| passes(&plan, None)) => Cause::Speed,
             (Some(address), _) => Cause::OtherMachine(address),
             (_, Some(Denied::Call(name))) => Cause::RefusedCall(name),
             (_, Some(Denied::File(path))) => Cause::HiddenFile(path.clone()),
@@ -58,7 +71,10 @@ impl Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Cause::Date => f.write_str(
-                "likely cause: the simulated date is in November 2023. It passes with today's",
+                "likely cause: the simulated date. It passes with today's, which `--date` can set",
+            ),
+            Cause::Speed => f.write_str(
+                "likely cause: computing takes no simulated time. It passes if its work is delayed",
             ),
             Cause::Processors(count) => {
                 write!(f, "likely cause: it sees 2 processors, and passes with {count}")

@@ -10,15 +10,18 @@
 //! | `case`, `options` | the tests with the way to start each, and the command line |
 //! | `host_files` | the lock between runs that read the user's files and those that write them |
 //! | `native`, `simulation` | a test's runs, without and with the supervisor |
+//! | `budget` | how many seeds each test gets |
 //! | `cargo` | the tests of a workspace |
 //! | `kind` | an existing test, as the driver of `seedbed-programs` knows it |
-//! | `traces`, `difference` | the folders of traces, and why all seeds fail |
+//! | `traces`, `difference` | the folders of traces, and why nearly all seeds fail |
+//! | `together` | the tests of a binary in one process |
 //! | `outcome`, `examination` | the verdict on a test, from the driver and from native runs |
-//! | `report`, `suite` | the reports, and all tests on all cores |
+//! | `report`, `runner`, `suite` | the reports, all tests on all cores, and their selection |
 //! | `command` | the two commands |
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 
+mod budget;
 mod cargo;
 mod case;
 mod command;
@@ -32,8 +35,10 @@ mod options;
 mod outcome;
 mod paths;
 mod report;
+mod runner;
 mod simulation;
 mod suite;
+mod together;
 mod traces;
 
 use std::ffi::OsString;
@@ -98,7 +103,7 @@ fn definition() -> Command {
         .about("Builds your tests as `cargo test` does, and runs each under seeds")
         .override_usage("cargo seedbed test [OPTIONS] [FILTER] [-- LIBTEST'S OPTIONS]")
         .help_template(with_examples(&[
-            "cargo seedbed test                       # all tests, up to 100 seeds each",
+            "cargo seedbed test                       # all tests, within about a minute",
             "cargo seedbed test --lib pool --for 60s  # some tests, a minute each",
             "cargo seedbed test --keep                # keep failures as regression traces",
         ]))

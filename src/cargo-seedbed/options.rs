@@ -1,37 +1,46 @@
 //! The options that both commands have, and how they are told from those of cargo.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use seedbed_programs::harness::date::Date;
+use seedbed_programs::harness::delays::DEFAULT_BOUND;
 use seedbed_programs::harness::junit;
 use seedbed_programs::harness::options;
 use seedbed_programs::harness::options::table::{self, Values};
 use seedbed_programs::harness::text::shell_line;
-use seedbed_support::parse::{ENDLESS, parse_threads};
+use seedbed_programs::harness::time::{MILLISECOND, SECOND, Time};
+use seedbed_support::parse::{ENDLESS, parse_duration};
 use serde::{Deserialize, Serialize};
 
 use crate::case::Invocation;
 
-/// The time after which a test starts none of the default seeds any more.
-pub const BUDGET: Duration = Duration::from_secs(10);
+/// The values that `--max-delay` may have.
+const MAX_DELAYS: RangeInclusive<Time> = MILLISECOND..=10 * SECOND;
 /// The options that a printed command repeats, because a run or its keeping depends on them.
 const REPEATED: [&str; 4] = ["cpu-limit", "max-calls", "memory", "regressions"];
 
+const TOGETHER: &str = "together";
+const NO_TOGETHER: &str = "no-together";
+
+const WHAT_VARIES: &str = "What seeds vary";
 /// The headings of the help, each with the ids of its options.
-const HEADINGS: [(&str, &[&str]); 4] = [
+const HEADINGS: [(&str, &[&str]); 5] = [
     ("Seeds", &["seeds", "budget", "shard", "jobs", "no_native"]),
+    (WHAT_VARIES, &["max_delay", "date"]),
     ("Failures", &["replay", "debug", "keep", "regressions", "no_shrink", "max_steps"]),
     ("Limits of one run", &["max_calls", "cpu-limit", "memory"]),
-    ("Output", &["json", "junit"]),
+    ("Output", &["verbose", "json", "junit"]),
 ];
 
 /// The help of those shared options that these commands word in their own way.
 const HELP: [(&str, &str); 9] = [
     (
         "seeds",
-        "The seeds of each test: a range such as 0..1000, or one seed. By default, up to 100 run \
-         for at most 10 seconds",
+        "The seeds of each test: a range such as 0..1000, or one seed. By default, a test gets up \
+         to 100, and all tests share one budget of time",
     ),
     ("budget", "Starts further seeds of each test for this long, such as 60s"),
     (
@@ -60,6 +69,19 @@ pub struct Options {
     /// Runs no test outside the simulation. Native runs are not isolated
     #[arg(long)]
     pub no_native: bool,
+    /// The time by which a slow machine may delay a run, from 1ms to 10s. A test that fails only
+    /// under a longer delay passes [default: 25ms]
+    #[arg(long, value_name = "TIME", value_parser = parse_max_delay, conflicts_with = "replay")]
+    pub max_delay: Option<Time>,
+    /// The date of the simulated clock, such as 2030-01-31 [default: 2023-11-14T22:13:20Z]
+    #[arg(long, value_name = "DATE", value_parser = parse_date, conflicts_with = "replay")]
+    pub date: Option<Date>,
+    /// Whether the tests of each binary also run together, if the user has said so.
+    #[arg(skip)]
+    pub together: Option<bool>,
+    /// Shows all output and all frames of a failure, even if an earlier one has the same cause
+    #[arg(long)]
+    pub verbose: bool,
     /// Repeats the failure in this trace, and runs nothing else
     #[arg(long, value_name = "TRACE", conflicts_with_all = ["seeds", "budget", "shard"])]
     pub replay: Option<PathBuf>,
@@ -71,6 +93,29 @@ pub struct Options {
     /// Whether the seeds are the part of one shard, and not those that the user has written.
     #[arg(skip)]
     pub has_seeds_of_shard: bool,
+}
+
+/// The user's settings for the draws of seeds.
+#[derive(Clone, Copy)]
+pub struct Variation {
+    pub date: Date,
+    /// The time that the delays and the preemptions of one run may take together.
+    pub max_delay: Time,
+}
+
+impl Default for Variation {
+    fn default() -> Variation {
+        Options::default().variation()
+    }
+}
+
+fn parse_max_delay(text: &str) -> Result<Time, String> {
+    let time = parse_duration(text)?.as_micros() as Time;
+    if MAX_DELAYS.contains(&time) { Ok(time) } else { Err("it must be from 1ms to 10s".to_owned()) }
+}
+
+fn parse_date(text: &str) -> Result<Date, String> {
+    Date::parse(text).map_err(|reason| format!("it {reason}"))
 }
 
 // What one simulated run may use.
@@ -113,7 +158,15 @@ impl Options {
     pub fn augment_for_cargo(command: Command) -> Command {
         let renamed =
             |option: Arg| option.long("test-threads").short(None).alias(None).alias("threads");
-        Options::augment(command).mut_arg("jobs", renamed)
+        let flag =
+            |name| Arg::new(name).long(name).action(ArgAction::SetTrue).help_heading(WHAT_VARIES);
+        let together = flag(TOGETHER).help(
+            "Also runs the tests of each binary together in one process, as `cargo test` does. \
+             This is the default unless nextest is configured",
+        );
+        let no_together =
+            flag(NO_TOGETHER).overrides_with(TOGETHER).help("Runs each test only by itself");
+        Options::augment(command).mut_arg("jobs", renamed).args([together, no_together])
     }
 
     /// The options of a command line that clap has accepted.
@@ -123,21 +176,27 @@ impl Options {
         let limits = Values::of(matches, table::LIMITS).limits;
         options.limits.cpu_limit = limits.cpu_max;
         options.limits.memory = limits.memory_max;
+        for (name, value) in [(TOGETHER, true), (NO_TOGETHER, false)] {
+            if matches!(matches.try_get_one(name), Ok(Some(true))) {
+                options.together = Some(value);
+            }
+        }
         options
     }
 
-    /// The time after which a test starts no further seed.
-    pub fn budget(&self) -> Option<Duration> {
-        self.shared.budget_or(BUDGET)
+    pub fn date(&self) -> Date {
+        self.date.unwrap_or_default()
+    }
+
+    /// What the seeds of each test may vary.
+    pub fn variation(&self) -> Variation {
+        Variation { date: self.date(), max_delay: self.max_delay.unwrap_or(DEFAULT_BOUND) }
     }
 
     /// Takes the number of jobs from `RUST_TEST_THREADS` of `test`, unless an option has set it.
     pub fn obey_test_threads(&mut self, test: &Invocation) -> Result<(), String> {
-        if self.shared.jobs.jobs.is_none()
-            && let Some(value) = test.variable("RUST_TEST_THREADS")
-        {
-            let wrong = |reason| format!("RUST_TEST_THREADS={value}: {reason}");
-            self.shared.jobs.jobs = Some(parse_threads(value).map_err(wrong)?);
+        if self.shared.jobs.jobs.is_none() {
+            self.shared.jobs.jobs = test.test_threads()?;
         }
         Ok(())
     }

@@ -25,7 +25,7 @@ pub enum Status {
     Vacuous,
     /// The test is too long, or meets a limit of the supervisor.
     NotSimulated,
-    /// The test passes natively, but fails under every seed.
+    /// The test passes natively, but fails under nearly every seed.
     Difference,
     /// The test has failed natively, but under no seed.
     FlakyNotRepeated,
@@ -132,6 +132,8 @@ pub struct Outcome {
     pub waiting: Stacks,
     /// Why the test has no verdict, and what limits its verdict.
     pub notes: Vec<String>,
+    /// Whether the suite's time was over before this test had all its default seeds.
+    pub is_short_of_time: bool,
     pub time: Duration,
     /// The part of the `time` up to the first seed that fails.
     pub time_to_failure: Option<Duration>,
@@ -150,6 +152,7 @@ impl Outcome {
             cause: None,
             waiting: Stacks::default(),
             notes: Vec::new(),
+            is_short_of_time: false,
             time: Duration::ZERO,
             time_to_failure: None,
         }

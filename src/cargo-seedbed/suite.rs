@@ -1,55 +1,23 @@
-//! Runs all selected tests on all cores, and reports each as it ends.
+//! Gives the selected tests their traces, has them examined, and sums up the results.
 
 use std::ops::Range;
 use std::process::Command;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::thread;
 use std::time::Instant;
 
 use seedbed_programs::harness::driver::Owner;
-use seedbed_programs::harness::observer::Observer;
 use seedbed_programs::harness::store::write;
 use seedbed_supervisor::local::{CoreFile, cancel_steps_if};
 use seedbed_support::interrupt::{self, interrupted};
 use seedbed_support::plural::counted;
-use seedbed_support::progress::Progress;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::case::{Harness, Id, Suite};
 use crate::console;
-use crate::examination::examine;
 use crate::options::{CommandLine, Options};
 use crate::outcome::{Outcome, Status};
 use crate::report::{self, Report};
+use crate::runner::{self, Job};
 use crate::traces::{self, Kept};
-
-/// How the tests that run at a time share the cores and the progress line.
-struct Pace {
-    jobs: usize,
-    tests: usize,
-    finished_tests: AtomicUsize,
-    finished_seeds: AtomicUsize,
-    /// Whether the progress line counts seeds, and not tests.
-    counts_seeds: bool,
-    progress: Progress,
-}
-
-impl Observer for Pace {
-    /// The last tests get the cores of those that have ended.
-    fn jobs(&self) -> usize {
-        let unfinished = self.tests - self.finished_tests.load(Relaxed);
-        self.jobs.div_ceil(unfinished.max(1))
-    }
-
-    fn seed_has_run(&self) {
-        self.finished_seeds.fetch_add(1, Relaxed);
-        let shown = if self.counts_seeds { &self.finished_seeds } else { &self.finished_tests };
-        if let count @ 1.. = shown.load(Relaxed) {
-            self.progress.at(count as u64);
-        }
-    }
-}
 
 /// Lets Ctrl-C, SIGTERM and SIGHUP end all runs, after which the results so far are reported.
 pub fn watch_signals() {
@@ -123,14 +91,13 @@ impl Suite {
         )
     }
 
-    /// Keeps only the test of the `given` trace, or those of the shard, and returns the traces of
-    /// each.
+    /// Takes the test of the `given` trace, or those of the shard, each with its traces.
     fn select(
         &mut self,
         given: Option<Kept>,
         options: &Options,
         line: &CommandLine,
-    ) -> Result<Vec<Vec<Kept>>, String> {
+    ) -> Result<Vec<Job>, String> {
         if let Some(given) = given {
             let id = &given.saved.test.id;
             // The user may have changed the command since, or may assign the trace to another test.
@@ -145,55 +112,29 @@ impl Suite {
                     ));
                 }
             };
-            *self = Suite { cases: vec![self.cases.remove(index)], ..Suite::default() };
-            return Ok(vec![vec![given]]);
+            let case = self.cases.remove(index);
+            *self = Suite::default();
+            return Ok(vec![Job { case, traces: vec![given] }]);
         }
         let traces = self.kept_traces(line)?;
-        let Some((index, count)) = options.shared.shard else { return Ok(traces) };
-        if count > self.cases.len() {
+        let jobs = self.cases.drain(..).zip(traces).map(|(case, traces)| Job { case, traces });
+        let (mut groups, tests): (Vec<_>, Vec<_>) = jobs.partition(|job| job.case.id.is_together);
+        if !options.together.unwrap_or(!self.uses_nextest) {
+            let traces = groups.drain(..).flat_map(|job| job.traces).count();
+            if traces > 0 {
+                let traces = counted(traces, "kept trace");
+                self.notes.push(format!("left out: {traces} of tests together (`--together`)"));
+            }
+        }
+        let (index, count) = options.shared.shard.unwrap_or((0, 1));
+        if count > tests.len() {
             return Err(format!(
                 "{count} shards are too many for {}",
-                counted(self.cases.len(), "test")
+                counted(tests.len(), "test")
             ));
         }
-        self.cases = self.cases.drain(..).skip(index).step_by(count).collect();
-        Ok(traces.into_iter().skip(index).step_by(count).collect())
-    }
-
-    fn examine_all(&self, traces: &[Vec<Kept>], report: &Report<'_>) -> Vec<Outcome> {
-        let options = report.options;
-        let mut outcomes = Vec::from_iter(self.cases.iter().map(|it| Outcome::new(it.id.clone())));
-        let workers = options.shared.jobs.count().min(self.cases.len());
-        let counts_seeds = self.cases.len() == workers;
-        let progress = if counts_seeds {
-            Progress::start("seeds", None, !options.shared.json)
-        } else {
-            Progress::start("tests", Some(self.cases.len() as u64), !options.shared.json)
-        };
-        let pace = Pace {
-            jobs: options.shared.jobs.count(),
-            tests: self.cases.len(),
-            finished_tests: AtomicUsize::new(0),
-            finished_seeds: AtomicUsize::new(0),
-            counts_seeds,
-            progress,
-        };
-        let queue = Mutex::new(self.cases.iter().zip(traces).zip(&mut outcomes));
-        let next = || queue.lock().expect("no thread panics with it").next();
-        let work = || {
-            while !interrupted()
-                && let Some(((case, traces), outcome)) = next()
-            {
-                *outcome = examine(case, traces, options, &pace);
-                pace.finished_tests.fetch_add(1, Relaxed);
-                if !options.shared.json {
-                    pace.progress.clear();
-                    console::print(&report.lines(outcome));
-                }
-            }
-        };
-        thread::scope(|scope| (0..workers).for_each(|_| drop(scope.spawn(work))));
-        outcomes
+        let of_shard = |all: Vec<Job>| all.into_iter().skip(index).step_by(count);
+        Ok(of_shard(tests).chain(of_shard(groups)).collect())
     }
 
     /// Runs the tests, or only the `given` trace, and returns the exit status.
@@ -203,22 +144,29 @@ impl Suite {
         options: &Options,
         line: &CommandLine,
     ) -> Result<u8, String> {
-        let traces = self.select(given, options, line)?;
-        let report = Report { options, line };
+        let jobs = self.select(given, options, line)?;
+        let report = Report::new(options, line);
         let begin = Instant::now();
         if !options.shared.json {
-            let mut tests = counted(self.cases.len(), "test");
+            let count = jobs.iter().filter(|job| !job.case.id.is_together).count();
+            let mut tests = counted(count.max(1), "test");
             if self.ignored > 0 {
                 tests += &format!(" ({} ignored)", self.ignored);
             }
             console::print(&[report::heading("Starting", Status::Passed, &tests)]);
         }
-        let outcomes = self.examine_all(&traces, &report);
+        let outcomes = runner::examine_all(jobs, &report);
         let is_omitted = |it: &&Outcome| it.native.omission.is_some() && !it.status.is_failure();
-        let omitted = outcomes.iter().filter(is_omitted).count();
+        let omitted = outcomes.iter().filter(|it| !it.id.is_together).filter(is_omitted).count();
         if omitted > 0 {
             let tests = counted(omitted, "test");
             self.notes.push(format!("only simulated: {tests}, which may still fail natively"));
+        }
+        if let short @ 1.. = outcomes.iter().filter(|outcome| outcome.is_short_of_time).count() {
+            let tests = counted(short, "test");
+            self.notes.push(format!(
+                "short of time: {tests}, to which `--seeds 0..100` gives more seeds"
+            ));
         }
         let Range { start: seed, end } = options.shared.all_seeds();
         if seed > 1 && end - seed == 1 && !options.has_seeds_of_shard {
@@ -232,7 +180,7 @@ impl Suite {
             let notes =
                 self.notes.iter().map(|it| report::heading("Note", Status::NotSimulated, it));
             console::print(&Vec::from_iter(
-                notes.chain(report::summary(&outcomes, begin.elapsed())),
+                notes.chain(report.summary(&outcomes, begin.elapsed())),
             ));
             let failures = outcomes.iter().filter_map(|outcome| outcome.failure.as_ref());
             failures.filter_map(|failure| failure.core_files.first()).for_each(open_debugger);

@@ -8,6 +8,7 @@ use crate::namespace::Namespace;
 use crate::network::Interface;
 use crate::outside::OutsideFiles;
 use crate::point::Observer;
+use crate::resources::Resources;
 
 /// The simulated devices that a program is connected to. They need the revision
 /// [`Rules::V2`](crate::Rules::V2) or a later one.
@@ -33,6 +34,30 @@ pub struct Devices {
     pub calls_max: Option<u64>,
     /// Where the moments at which the program fails get core files.
     pub core_files: Option<CoreFiles>,
+    /// How the machine runs an existing test, if it does. The machine then also observes the first
+    /// readings of its clocks.
+    pub test: Option<TestSettings>,
+    /// The record of what the tests of a harness use, if one is wanted.
+    pub resources: Option<Resources>,
+}
+
+/// What differs between the runs of an existing test, besides its seed and its preemptions.
+#[derive(Clone, Copy, Default)]
+pub struct TestSettings {
+    /// Whether the first thread only starts tests and waits for them. No delay hits that thread.
+    pub has_harness_thread: bool,
+    /// Whether the seed moves the stack, the heap and all mappings that follow a program's start.
+    pub varies_addresses: bool,
+    /// The number of the reading of the wall clock, from 0, whose time is to be recorded.
+    pub marked_reading: Option<u32>,
+    /// The number of the reading of any clock, from 0, whose value the next reading repeats if it
+    /// follows within a few instructions.
+    pub repeated_reading: Option<u32>,
+    /// Whether the harness starts all tests that it can before any of them runs, so that the seed
+    /// decides their order.
+    pub harness_goes_first: bool,
+    /// If this is set, the next thread is drawn anew before one in so many system calls.
+    pub switch_odds: Option<u32>,
 }
 
 /// A boot of a machine, from which its monotonic clocks count.

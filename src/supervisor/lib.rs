@@ -94,6 +94,7 @@ pub mod point;
 mod preemption;
 mod process;
 mod real;
+mod resources;
 #[doc(hidden)]
 pub mod stack;
 mod time;
@@ -108,7 +109,7 @@ use unsupported as platform;
 
 pub use launch::{Launch, Rules};
 pub use output::{Failure, Output};
-pub use preemption::{Preemption, Site, SiteKind, Switch};
+pub use preemption::{DelayPoint, Preemption, Site, SiteKind, Switch};
 pub use process::Process;
 pub use real::RealProcess;
 

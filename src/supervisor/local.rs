@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::busy_loops::BusyLoops;
 pub use crate::cancellation::cancel_steps_if;
 pub use crate::core_files::{CoreFile, CoreFiles, Moment};
-pub use crate::devices::{Boot, Devices};
+pub use crate::devices::{Boot, Devices, TestSettings};
 pub use crate::namespace::{
     Mount, Namespace, UNLISTED_PREFIX, abandon_ipc_objects, backdate_directory, times_in_directory,
 };
@@ -19,6 +19,7 @@ pub use crate::output::{Denial, Denied, LineCounts};
 pub use crate::outside::OutsideFiles;
 use crate::platform::{self, Supervisor, WatchdogHandle};
 pub use crate::preemption::{Sample, SyncPoint, crate_of};
+pub use crate::resources::{Resource, Resources};
 use crate::stack::{Stack, WaitingThread};
 pub use crate::usage::Usage;
 use crate::{Launch, Output, Preemption, Site};

@@ -151,13 +151,55 @@ pub struct Preemption {
     /// wait then ends after `delay` without a cause, as POSIX allows.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_spurious_wake_up: bool,
+    /// The event at which a preemption without a `site` strikes instead of a write. Such a
+    /// preemption is a *delay*, as of a slow machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delay_point: Option<DelayPoint>,
+}
+
+/// A kind of event that happens late on a slow machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum DelayPoint {
+    /// A sleep ends.
+    Sleep,
+    /// Any other wait ends by its timeout.
+    Timeout,
+    /// A new thread or child process starts.
+    Start,
+    /// A wait ends by the event that the thread waits for.
+    WakeUp,
+    /// A thread reads a clock.
+    ClockReading,
+    /// A thread makes any other system call that the supervisor traps.
+    SystemCall,
+}
+
+impl DelayPoint {
+    /// All kinds in ascending order, which begins with those that explain a failure best.
+    #[doc(hidden)]
+    pub const ALL: [DelayPoint; 6] = [
+        DelayPoint::Sleep,
+        DelayPoint::Timeout,
+        DelayPoint::Start,
+        DelayPoint::WakeUp,
+        DelayPoint::ClockReading,
+        DelayPoint::SystemCall,
+    ];
 }
 
 impl Preemption {
     /// A preemption at `site`, which skips `skips` arrivals there and then stops a thread for
     /// `delay` microseconds.
     pub fn new(site: Option<Site>, skips: u32, delay: u32) -> Self {
-        Self { site, skips, delay, is_spurious_wake_up: false }
+        Self { site, skips, delay, is_spurious_wake_up: false, delay_point: None }
+    }
+
+    /// A delay that skips `skips` events of the kind `point`, and makes the next one happen `delay`
+    /// microseconds late.
+    pub fn delay_at(point: DelayPoint, skips: u32, delay: u32) -> Self {
+        Self { delay_point: Some(point), ..Self::new(None, skips, delay) }
     }
 }
 

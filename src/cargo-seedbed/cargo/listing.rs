@@ -111,7 +111,8 @@ impl<'a> Lister<'a> {
         let case = self.with_arguments(arguments);
         let mut limits = self.options.limits;
         limits.max_calls = limits.max_calls.max(CALLS_MIN);
-        let mut record = Machine::new(&case, limits).run(&plan::baseline())?;
+        let mut record =
+            Machine::new(&case, limits).run(&plan::baseline(&case, self.options.date()))?;
         self.written.append(&mut record.outside.written);
         let reason = match record.stop {
             None if !record.run.stdout.is_cut => return Ok(record.run.stdout.text),
@@ -150,7 +151,8 @@ impl<'a> Lister<'a> {
     /// prints anything else.
     fn custom_names(&mut self, options: &[&str]) -> Result<Option<Vec<String>>, String> {
         let case = self.with_arguments(&[&TERSE_LIST, options].concat());
-        let mut record = Machine::new(&case, self.options.limits).run(&plan::baseline())?;
+        let mut record = Machine::new(&case, self.options.limits)
+            .run(&plan::baseline(&case, self.options.date()))?;
         self.written.append(&mut record.outside.written);
         if record.stop.is_some() || record.run.stdout.is_cut {
             return Ok(None);

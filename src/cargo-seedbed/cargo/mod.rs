@@ -5,11 +5,12 @@ mod listing;
 mod selection;
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use clap::Parser;
 use seedbed_support::corpus::default_corpus;
 
-use crate::case::{Case, Id, Invocation, Suite};
+use crate::case::{Case, Group, Id, Invocation, Suite};
 use crate::options::{CommandLine, Limits, Options};
 use build::{Artifact, Folders};
 pub use build::{RUNNER, build, print_invocation};
@@ -19,6 +20,8 @@ use selection::Selection;
 pub const COMMAND: [&str; 2] = ["cargo", "test"];
 /// The subfolder of the regression traces that has those of cargo's tests.
 const SUBFOLDER: &str = "tests";
+/// The file with which a workspace configures nextest.
+const NEXTEST_CONFIGURATION: &str = ".config/nextest.toml";
 
 /// The test binary that cargo would start by `invocation`, as one test.
 fn binary_of(
@@ -35,9 +38,10 @@ fn binary_of(
     let sources =
         Vec::from_iter([&package, &workspace].into_iter().flat_map(|it| it.canonicalize()));
     Ok(Case {
-        id: Id { binary, name: None },
+        id: Id::of_binary(binary),
         command: Vec::new(),
         harness,
+        group: Group::default(),
         private_folders: sources.iter().chain(&built).cloned().collect(),
         build_folders: built.into_iter().filter(|folder| !sources.contains(folder)).collect(),
         regressions: options
@@ -65,6 +69,8 @@ fn suite_of(
             artifact.ok_or(format!("cargo has not built {}", invocation.program.display()))?;
         let binary = binary_of(invocation, artifact, folders, options)?;
         selection.add(&binary, &artifact.target.name, options, &mut suite)?;
+        let has_nextest = |folder: &PathBuf| folder.join(NEXTEST_CONFIGURATION).is_file();
+        suite.uses_nextest |= binary.private_folders.iter().any(has_nextest);
         suite.regressions.insert(binary.regressions);
     }
     suite.cases.sort_by(|one, other| one.id.cmp(&other.id));

@@ -68,8 +68,9 @@ impl Selection {
             && !self.has_match(&self.skip, name)
     }
 
-    /// Adds the selected tests of `binary` to `suite`. If its harness lists none, all of it is one
-    /// test, which gets cargo's arguments, and which `--skip` knows by the name of its `target`.
+    /// Adds the selected tests of `binary` to `suite`, and a case that runs them together. If its
+    /// harness lists none, all of it is one test, which gets cargo's arguments, and which `--skip`
+    /// knows by the name of its `target`.
     pub fn add(
         &self,
         binary: &Case,
@@ -94,12 +95,18 @@ impl Selection {
             suite.cases.push(binary.clone());
             return Ok(());
         };
+        let mut names = Vec::new();
         for test in tests.into_iter().filter(|test| self.matches(&test.name)) {
             if self.include_ignored || test.is_ignored == self.ignored {
+                names.push(test.name.clone());
                 suite.cases.push(case_of(binary, test));
             } else {
                 suite.ignored += usize::from(test.is_ignored);
             }
+        }
+        if binary.harness == Harness::Libtest && names.len() > 1 {
+            let threads_max = self.test_threads.or(binary.invocation.test_threads()?);
+            suite.cases.push(binary.together(names, threads_max));
         }
         Ok(())
     }

@@ -1,6 +1,10 @@
-//! Whether a replay fails as its trace has recorded, although the code may have been edited.
+//! Whether two failures are the same: a replay and its trace, although the code may have been
+//! edited, or the failures of two tests.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
+
+use seedbed_programs::harness::stacks::Stack;
 
 use crate::kind::Trace;
 use crate::simulation::run::{ENDS, Run};
@@ -25,8 +29,12 @@ impl Panic<'_> {
 
     /// An edit moves a panic or rewords it, and another schedule gives it other numbers.
     fn resembles(&self, other: &Panic<'_>) -> bool {
-        let words = |message: &str| message.replace(|letter: char| letter.is_ascii_digit(), "");
-        self.location == other.location || words(self.message) == words(other.message)
+        self.location == other.location || self.words() == other.words()
+    }
+
+    /// The message without its numbers.
+    fn words(&self) -> String {
+        self.message.replace(|letter: char| letter.is_ascii_digit(), "")
     }
 }
 
@@ -68,6 +76,21 @@ impl Symptom<'_> {
             panic: Panic::first_in(&failure.run.stderr.text),
             run: &failure.run,
         }
+    }
+
+    /// What two failures with one cause have in common: the places of their preemptions and delays,
+    /// or else that of their panic, or else those of their hang. `None` if none of this is known.
+    pub fn cause(&self) -> Option<BTreeSet<String>> {
+        let Run { stacks, preemptions, .. } = self.run;
+        let of_preemptions = stacks.of_preemptions(preemptions.len()).flatten();
+        let mut places = BTreeSet::from_iter(of_preemptions.filter_map(Stack::place));
+        if places.is_empty() {
+            places.extend(self.panic.iter().map(|it| format!("{} {}", it.location, it.words())));
+        }
+        if places.is_empty() && self.ending.is_none() {
+            places.extend(stacks.places_of_threads());
+        }
+        if places.is_empty() { None } else { Some(places) }
     }
 
     pub fn resembles(&self, other: &Symptom<'_>) -> bool {

@@ -1,43 +1,73 @@
 //! How the run of an existing test is shown: its output, its preemptions and their stacks.
 
-use seedbed_programs::harness::colours::without_colours;
 use seedbed_programs::harness::show::{Form, Selection, Show};
+use seedbed_programs::harness::stacks::{Stack, Stacks};
 use seedbed_programs::harness::switches;
 use seedbed_programs::harness::text::{excerpt, quoted};
+use seedbed_programs::harness::time::{self, Time};
+use seedbed_supervisor::Switch;
 use seedbed_support::markup;
+use seedbed_support::plural::counted;
 use serde_json::Value;
 
+use super::output::{output, without_harness};
 use super::{Summary, Test, Trace};
+use crate::simulation::plan;
+use crate::simulation::run::Run;
 
-/// The most lines of each stream that a listing has, unless it is a full one.
-const LINES_MAX: usize = 60;
 /// The most characters of a line in a report.
 pub const COLUMNS_MAX: usize = 1_000;
 
 const PAGE: &str = include_str!("page.html");
 
-/// The standard output of the test `name`, without the lines that libtest prints around it.
-fn own_output<'a>(stdout: &'a str, name: &str) -> &'a str {
-    let Some(text) = stdout.strip_prefix("\nrunning 1 test\n") else { return stdout };
-    let text = text.strip_prefix(&format!("test {name} ... ")).unwrap_or(text);
-    let end = format!("FAILED\n\nfailures:\n\nfailures:\n    {name}\n\ntest result: ");
-    text.rsplit_once(&end).map_or(text, |(own, _)| own)
+/// The most preemptions that a brief listing has. They are the last ones.
+const PREEMPTIONS_MAX: usize = 4;
+
+/// The lines on the preemptions, the delays and the faults of the clock that a failure needs.
+fn conditions(Trace { plan, run, .. }: &Trace, is_full: bool) -> Vec<String> {
+    let count = run.preemptions.len();
+    let hidden = if is_full { 0 } else { count.saturating_sub(PREEMPTIONS_MAX) };
+    let mut lines = Vec::new();
+    if hidden > 0 {
+        lines.push(format!("… {}", counted(hidden, "earlier preemption")));
+    }
+    let mut words = std::iter::once("fails if").chain(std::iter::repeat("and if"));
+    let mut condition = |clause: String| format!("{} {clause}", words.next().unwrap_or_default());
+    let stacks = run.stacks.of_preemptions(count);
+    for (switch, stack) in run.preemptions.iter().zip(stacks).skip(hidden) {
+        lines.push(match switch {
+            Switch::Preempted { by, .. } if let Some(point) = by.delay_point => {
+                condition(switches::delay(point, by.delay) + ":")
+            }
+            Switch::Preempted { by, .. }
+                if let Some(stack) = stack.filter(|_| !is_full && !by.is_spurious_wake_up) =>
+            {
+                let length = time::in_unit(by.delay.into());
+                condition(format!("{} is preempted for {length}:", stack.title()))
+            }
+            _ => condition(switches::line(switch, stack) + ":"),
+        });
+        if let Some(stack) = stack {
+            lines.extend(if is_full { stack.lines(true) } else { stack.brief_lines() });
+        }
+    }
+    lines.extend(plan::clock_faults(plan).map(|fault| condition(fault.to_string())));
+    lines
 }
 
-/// The `text` of a stream below its `title`, without empty lines. Unless it `is_full`, a long text
-/// loses its middle.
-pub fn output(title: &str, text: &str, is_full: bool) -> Vec<String> {
-    let lines = text.lines().filter(|line| !line.trim().is_empty());
-    let mut lines = Vec::from_iter(lines.map(|line| format!("  {}", without_colours(line))));
-    if !is_full && lines.len() > LINES_MAX + 1 {
-        let first = LINES_MAX / 3;
-        let omitted = lines.len() - LINES_MAX;
-        lines.splice(first..first + omitted, [format!("  … {omitted} lines")]);
-    }
-    if !lines.is_empty() {
-        lines.insert(0, format!("{title}:"));
-    }
-    lines
+/// The lines on the threads of a run that has not ended.
+pub fn threads(stacks: &Stacks, is_full: bool) -> Vec<String> {
+    if is_full { stacks.threads_of(0, true) } else { stacks.brief_threads() }
+}
+
+/// The note on a test that fails in `run`, whose only delay exceeds the `bound`.
+pub fn margin(run: &Run, bound: Time) -> Option<String> {
+    let by = run.preempted_by().next()?;
+    let clause = switches::delay(by.delay_point?, by.delay);
+    let place = run.stacks.of_preemptions(1).flatten().find_map(Stack::place);
+    let place = place.map(|place| format!(": {place}")).unwrap_or_default();
+    let bound = time::in_unit(bound);
+    Some(format!("beyond the `--max-delay` of {bound}, it fails if {clause}{place}"))
 }
 
 impl Show for Test {
@@ -55,19 +85,20 @@ impl Show for Test {
         format!("{}: {} ({})", self.id, trace.verdict.clause(""), trace.from)
     }
 
-    fn listing(&self, Trace { plan, run, .. }: &Trace, selection: &Selection<()>) -> Vec<String> {
+    fn listing(&self, trace: &Trace, selection: &Selection<()>) -> Vec<String> {
+        let Trace { plan, run, .. } = trace;
+        let is_full = selection.full;
         let mut lines = Vec::new();
         for (name, stream) in [("stdout", &run.stdout), ("stderr", &run.stderr)] {
             let title = if stream.is_cut { &format!("the end of {name}") } else { name };
-            let text = own_output(&stream.text, self.id.name.as_deref().unwrap_or_default());
-            lines.extend(output(title, text, selection.full));
+            let mut text = stream.text.as_str();
+            if self.id.name.is_some() || self.id.is_together {
+                text = without_harness(text, self.id.name.as_deref());
+            }
+            lines.extend(output(title, text, is_full));
         }
-        let stacks = run.stacks.of_preemptions(run.preemptions.len());
-        for (switch, stack) in run.preemptions.iter().zip(stacks) {
-            lines.push(switches::line(switch, stack));
-            lines.extend(stack.into_iter().flat_map(|stack| stack.lines(selection.full)));
-        }
-        lines.extend(run.stacks.threads_of(0, selection.full));
+        lines.extend(conditions(trace, is_full));
+        lines.extend(threads(&run.stacks, is_full));
         lines.extend(plan.busy_loops.iter().map(switches::busy_loop));
         lines.extend(run.stacks.advice().map(str::to_owned));
         lines.iter().map(|line| excerpt(line, COLUMNS_MAX)).collect()

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use seedbed_programs::harness::failure_rate::FailureRate;
 use seedbed_programs::harness::local_paths::without_local_paths;
-use seedbed_programs::harness::settings::Settings;
 use seedbed_programs::harness::store::{self, Format, Saved, Store};
 use seedbed_programs::harness::text::quoted;
 use seedbed_support::digest::digest_of;
@@ -14,14 +13,15 @@ use serde_json::json;
 
 use super::{Test, Trace};
 use crate::case::{Case, Id};
-use crate::options::Limits;
-use crate::simulation::Simulation;
+use crate::options::{Limits, Variation};
+use crate::simulation::{Simulation, plan};
 use crate::{cargo, native};
 
 /// The most characters of a test's name in the name of a file.
 const NAME_MAX: usize = 100;
 
-/// The contents of a trace's file. Version 2 adds the command, the limits, and the plan's revision.
+/// The contents of a trace's file. Version 2 adds the command, the limits, and all that a plan has
+/// besides its seed, its preemptions at instructions and its busy loops.
 #[derive(Deserialize)]
 pub struct File {
     test: Id,
@@ -58,8 +58,7 @@ impl Store for Test {
     fn load(
         File { test: id, command, limits, failure_rate, trace }: File,
     ) -> Result<Saved<Test>, String> {
-        let test = Test { id, command, case: None, limits, settings: Settings::default() };
-        Ok(Saved { test, build: (), trace, failure_rate })
+        Ok(Saved { test: Test::saved(id, command, limits), build: (), trace, failure_rate })
     }
 
     fn file_name(&self, trace: &Trace) -> String {
@@ -89,11 +88,15 @@ impl Store for Test {
         }
         // `seedbed stress` can run all of `cargo test` as one command.
         let is_of_cargo = command.starts_with(&cargo::COMMAND.map(str::to_owned));
-        let case = if is_of_cargo && id.binary != quoted(&saved.test.command) {
+        let mut case = if is_of_cargo && id.binary != quoted(&saved.test.command) {
             cargo::case_named(id, command, *limits)?
         } else {
             Case::of_command(command)?
         };
-        Ok(Test::new(&case, *limits))
+        if case.id.is_together {
+            case = case.narrowed(plan::tests_of(&saved.trace.plan));
+        }
+        let variation = Variation { date: saved.trace.plan.extra.date, ..Variation::default() };
+        Ok(Test::new(&case, *limits, variation))
     }
 }

@@ -6,7 +6,10 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use seedbed_programs::harness::options::DEFAULT_SEEDS;
+use seedbed_programs::harness::preemptions::SHORT_DELAY;
+use seedbed_programs::harness::time::Time;
 use seedbed_programs::harness::verdict::{Skip, Verdict};
+use seedbed_supervisor::Preemption;
 use serde::{Deserialize, Serialize};
 
 use super::Trace;
@@ -30,6 +33,10 @@ pub struct Subject {
 pub struct Tally {
     pub passes: u64,
     pub failures: u64,
+    /// The passes and the failures of the seeds without a delay, a long preemption or a fault of the
+    /// clock. Only these seeds are like a native run on an idle machine.
+    pub plain_passes: u64,
+    plain_failures: u64,
     /// When the first failure was found.
     #[serde(skip)]
     pub found: Option<Instant>,
@@ -42,6 +49,8 @@ pub struct Tally {
     lacks_evidence: bool,
     /// The number of preemptions that have happened.
     pub preemptions: usize,
+    /// The number of delays that have happened.
+    pub delays: usize,
     /// The files that runs have written outside their private folders.
     pub outside_writes: BTreeSet<PathBuf>,
     /// The files that runs have written in the user's folders, where a native run writes them too.
@@ -62,7 +71,8 @@ impl Tally {
     pub fn of(trace: &Trace) -> Tally {
         let mut tally = Tally {
             lacks_evidence: trace.run.lacks_evidence,
-            preemptions: trace.run.preemptions.len(),
+            preemptions: trace.run.preemptions.len() - trace.run.delays(),
+            delays: trace.run.delays(),
             outside_writes: trace.outside_writes.clone(),
             writes: trace.run.writes.clone(),
             ..Tally::default()
@@ -80,11 +90,25 @@ impl Tally {
                 }
             }
         }
+        let is_short =
+            |it: &Preemption| it.delay_point.is_none() && Time::from(it.delay) <= SHORT_DELAY;
+        if trace.plan.faults.is_empty() && trace.run.preempted_by().all(is_short) {
+            tally.plain_passes = tally.passes;
+            tally.plain_failures = tally.failures;
+        }
         tally
     }
 
     pub fn seeds(&self) -> u64 {
         self.passes + self.failures
+    }
+
+    /// Whether at least so many `percent` of all seeds fail, or of the plain ones.
+    pub fn fails_in(&self, percent: u64) -> bool {
+        let is_enough = |failures: u64, passes: u64| {
+            failures > 0 && 100 * failures >= percent * (failures + passes)
+        };
+        is_enough(self.failures, self.passes) || is_enough(self.plain_failures, self.plain_passes)
     }
 
     /// Whether all seeds have passed without a preemption, although the test has threads.
@@ -116,11 +140,14 @@ impl AddAssign for Tally {
     fn add_assign(&mut self, next: Tally) {
         self.passes += next.passes;
         self.failures += next.failures;
+        self.plain_passes += next.plain_passes;
+        self.plain_failures += next.plain_failures;
         self.found = self.found.or(next.found);
         self.gap = self.gap.take().or(next.gap);
         self.given_up = self.given_up.take().or(next.given_up);
         self.lacks_evidence = self.lacks_evidence || next.lacks_evidence;
         self.preemptions += next.preemptions;
+        self.delays += next.delays;
         self.outside_writes.extend(next.outside_writes);
         self.writes.extend(next.writes);
     }

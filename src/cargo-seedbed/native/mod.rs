@@ -36,6 +36,11 @@ const CHECKS: u32 = 5;
 /// The time of a test's native runs after which no further one of these starts.
 const CHECKS_TIME: Duration = Duration::from_secs(150);
 
+/// The failures in a row after which a test that passes a seed counts as broken, and the time after
+/// which fewer suffice.
+const FAILURES_MAX: u32 = 20;
+const FAILURES_TIME: Duration = Duration::from_secs(5);
+
 /// Waits until no test runs natively. None does while the guard lives.
 ///
 /// Native runs take turns, so that a changed file is blamed on one test. Besides, tests that share
@@ -116,18 +121,27 @@ impl Native {
         })
     }
 
-    /// Runs the test at least once, and then until it fails, changes a file or has used its
-    /// `budget`.
+    /// Runs a test that may be flaky until it passes, or has failed too often for mere chance.
+    pub fn look_for_pass(&mut self, case: &Case, conditions: Conditions) -> Result<(), String> {
+        self.run_while(case, conditions, &|native, elapsed| {
+            native.passes == 0 && native.failures < FAILURES_MAX && elapsed < FAILURES_TIME
+        })
+    }
+
+    /// Runs the test unless it has run, and then until it fails or changes a file. It gets at most
+    /// `runs_max` runs in all, and no further one that would exceed the `budget` of all its runs.
     pub fn search(
         &mut self,
         case: &Case,
         conditions: Conditions,
         budget: Duration,
+        runs_max: u32,
     ) -> Result<(), String> {
         self.run_while(case, conditions, &|native, elapsed| {
+            let has_time = || elapsed.max(native.time + native.time / native.passes) < budget;
             native.failures == 0
                 && native.changes.is_empty()
-                && (native.passes == 0 || elapsed < budget)
+                && (native.passes == 0 || native.passes < runs_max && has_time())
         })
     }
 

@@ -1,14 +1,15 @@
-//! The coverage runs, which find the preemption points of a test, and the plans that seeds draw.
+//! The coverage runs, which find the preemption points of a test.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
 
-use seedbed_programs::harness::preemptions::LONG_DELAY_MAX;
-use seedbed_programs::harness::random::Random;
-use seedbed_programs::harness::stages::{self, Covered, Covering, Runs, STOPS_MAX};
+use seedbed_programs::harness::stages::{self, Covered, Covering, Runs, STAGES, STOPS_MAX};
 use seedbed_programs::harness::verdict::Stop;
 use seedbed_supervisor::local::Coverage;
 
 use super::Simulation;
+use super::draws::FIRST_PREEMPTED_GROUP_SEED;
 use super::plan::{self, Plan};
 use crate::case::Harness;
 
@@ -19,13 +20,13 @@ const STAGE_CALLS: u64 = 50_000;
 /// The most system calls of a coverage run under libtest. Other commands may need far more than
 /// that before their test begins.
 const COVERED_CALLS_MAX: u64 = 50_000;
-
-/// The plan that `seed` draws from the points of a stage.
-pub fn plan_of_seed(covered: &Covered<Plan>, seed: u64) -> Plan {
-    let points = &covered.points[&PROGRAM];
-    let drawn = points.draw_for_run(&mut Random::new(seed, "preemptions"), LONG_DELAY_MAX);
-    plan::new(seed, drawn, &points.busy_loops)
-}
+/// Tests together get each stage after `GROUP_SEEDS_FACTOR` times as many seeds as a single test,
+/// since fewer of their seeds use it.
+const GROUP_SEEDS_FACTOR: u64 = 3;
+/// The time in which the runs of a stage usually reach its limit on stops.
+const STAGE_TIME: Duration = Duration::from_secs(2);
+/// How many times as long as seed 0 the first stage of tests together usually takes.
+const FIRST_STAGE_FACTOR: u32 = 40;
 
 impl Simulation {
     /// What the coverage runs up to `stage` have found. The first call makes these runs.
@@ -42,14 +43,37 @@ impl Simulation {
         self.stages.up_to(stage, &Runs { empty: &empty, busy_loops, run: &run })
     }
 
+    /// The number of the stage from which `seed` draws its preemptions.
+    pub fn stage_of(&self, seed: u64) -> usize {
+        stages::of_seed(if self.case.id.is_together { seed / GROUP_SEEDS_FACTOR } else { seed })
+    }
+
+    /// The expected time of the coverage runs that `seed` would have to make first, and half as
+    /// much for the seeds that are to use them. It is zero before the first coverage run of a
+    /// single test.
+    pub fn time_to_begin(&self, seed: u64) -> Duration {
+        let last_run = Duration::from_micros(self.microseconds_of_coverage_run.load(Relaxed));
+        let stage = self.stage_of(seed);
+        let is_covered = self.stages.finished(STAGES - 1).count() > stage;
+        let coverage = if is_covered {
+            Duration::ZERO
+        } else if seed == FIRST_PREEMPTED_GROUP_SEED && self.preempts(seed, false) {
+            self.baseline.time * FIRST_STAGE_FACTOR
+        } else {
+            (last_run * stages::runs_of(stage)).min(last_run + STAGE_TIME)
+        };
+        coverage * 3 / 2
+    }
+
     /// Makes the coverage run of `seed`, and returns whether its stage may have a further one.
     fn cover(&self, covering: &mut Covering<'_, Plan>, seed: u64) -> Result<bool, String> {
-        let mut plan = plan::new(seed, Vec::new(), &[]);
+        let mut plan = self.plain_plan(seed);
         if let Some(earlier) = covering.earlier {
-            plan = match stages::only_preemption(&earlier.points[&PROGRAM], seed) {
-                Some(only) => plan::new(seed, vec![only], &[]),
-                None => plan_of_seed(earlier, seed),
-            };
+            let points = &earlier.points[&PROGRAM];
+            match stages::only_preemption(points, seed) {
+                Some(only) => plan::add_preemptions(&mut plan, [only]),
+                None => plan = self.preempted_plan(seed, points),
+            }
         }
         plan.busy_loops.clone_from(&covering.busy_loops);
         let mut machine = self.machine();
@@ -57,7 +81,9 @@ impl Simulation {
             machine.limits.max_calls = machine.limits.max_calls.min(COVERED_CALLS_MAX);
         }
         machine.coverage = Some(&covering.coverage[&PROGRAM]);
+        let begin = Instant::now();
         let record = machine.run(&plan)?;
+        self.microseconds_of_coverage_run.store(begin.elapsed().as_micros() as u64, Relaxed);
         if let Some(Stop::Violated(_)) = record.stop {
             covering.failing.push(plan);
         }

@@ -8,21 +8,21 @@ use std::{fs, io};
 use seedbed_programs::harness::one_shot::{GO_ON, RunLimit, run_with_coverage};
 use seedbed_programs::harness::outside::Outside;
 use seedbed_programs::harness::preemptions::SEVERAL_PROCESSORS;
-use seedbed_programs::harness::random::Random;
 use seedbed_programs::harness::scratch::{self, set_mode};
 use seedbed_programs::harness::stacks::{Stacks, Waiter};
 use seedbed_programs::harness::time::{self, NANOSECONDS, SECOND, Time};
 use seedbed_programs::harness::verdict::{Stop, Violation};
 use seedbed_supervisor::local::{
     Boot, CoreFile, CoreFiles, Coverage, Devices, LocalProcess, Mount, Namespace, OutsideFiles,
-    Tracer, waiting_threads, with_tracer,
+    Resources, TestSettings, Tracer, waiting_threads, with_tracer,
 };
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
-use super::plan::Plan;
+use super::clock::{self, ClockFault};
+use super::plan::{self, Plan};
 use super::run::{ENDS, PASSES, Run};
-use crate::case::{Case, Harness};
+use crate::case::{Case, Harness, arguments_for};
 use crate::host_files;
 use crate::options::Limits;
 
@@ -45,8 +45,6 @@ pub struct Machine<'a> {
     case: &'a Case,
     pub limits: Limits,
     pub processors: u8,
-    /// The nanoseconds by which the date is later than the simulation's fixed one.
-    pub date: i64,
     /// A run that has passed, by which a hang is told from a long test.
     pub passing: Option<&'a Run>,
     /// The long loops that have only computed in another run.
@@ -100,7 +98,6 @@ impl<'a> Machine<'a> {
             case,
             limits,
             processors: SEVERAL_PROCESSORS,
-            date: 0,
             passing: None,
             computations: &[],
             coverage: None,
@@ -111,9 +108,24 @@ impl<'a> Machine<'a> {
 
     /// Executes `plan`. No process and no temporary file is left when this returns.
     pub fn run(&self, plan: &Plan) -> Result<Record, String> {
+        let mut start = clock::time_of_day(plan.seed);
+        for fault in plan::clock_faults(plan) {
+            let ClockFault::Boundary { unit, .. } = fault else { continue };
+            // A first run finds the time of the reading.
+            let first = Machine { takes_stacks: false, core_files: None, ..*self };
+            if let Some(time) = first.run_from(plan, start)?.run.usage.time_of_marked_reading {
+                start = clock::start_before_boundary(plan.extra.date, plan.seed, unit, time);
+            }
+        }
+        self.run_from(plan, start)
+    }
+
+    /// Executes `plan` with a wall clock that starts these nanoseconds after the plan's date.
+    fn run_from(&self, plan: &Plan, start: i64) -> Result<Record, String> {
         let _files = host_files::read();
         let record = with_tracer(|tracer| {
-            let attempt = |busy_loops| self.attempt(tracer, Plan { busy_loops, ..plan.clone() });
+            let attempt =
+                |busy_loops| self.attempt(tracer, Plan { busy_loops, ..plan.clone() }, start);
             let (record, computations) =
                 tracer.with_computations(&plan.busy_loops, self.computations, attempt);
             record.map(|record| Record { run: Run { computations, ..record.run }, ..record })
@@ -129,7 +141,7 @@ impl<'a> Machine<'a> {
             let is_special = ["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it));
             path.is_dir() && path.parent().is_some() && !is_special
         };
-        if plan.extra.behaviours().has_users_tmpdir
+        if plan.extra.revision.behaviours().has_users_tmpdir
             && let Some(value) = invocation.variable("TMPDIR").filter(|value| !value.is_empty())
             && let Ok(path) = invocation.folder.join(value).canonicalize()
             && can_be_private(&path)
@@ -149,39 +161,68 @@ impl<'a> Machine<'a> {
         // The mount would hide a checkout that is in memory.
         let is_free = !folders.iter().any(|folder| folder.starts_with(SHARED_MEMORY));
         let mounts = if is_free { vec![Mount::new(SHARED_MEMORY, memory)] } else { Vec::new() };
-        Namespace::new("localhost", mounts).with_overlays(root, &folders)
+        let namespace = Namespace::new("localhost", mounts).with_overlays(root, &folders)?;
+        if plan.extra.revision.behaviours().clamps_file_times {
+            return Ok(namespace.with_latest_time(plan.extra.date.seconds().cast_signed()));
+        }
+        Ok(namespace)
+    }
+
+    /// What the supervisor is to do in a run of `plan`, besides its preemptions.
+    fn test_settings(&self, plan: &Plan) -> TestSettings {
+        let sharing = plan.extra.sharing;
+        let mut settings = TestSettings {
+            has_harness_thread: self.case.harness == Harness::Libtest,
+            // Coverage knows the code of a library that is loaded late by its addresses.
+            varies_addresses: self.coverage.is_none(),
+            harness_goes_first: sharing.is_some(),
+            switch_odds: sharing.and_then(|sharing| sharing.switch_odds),
+            ..TestSettings::default()
+        };
+        for fault in plan::clock_faults(plan) {
+            match fault {
+                ClockFault::Boundary { reading, .. } => settings.marked_reading = Some(reading),
+                ClockFault::Repetition { reading } => settings.repeated_reading = Some(reading),
+            }
+        }
+        settings
     }
 
     fn start(&self, tracer: &Tracer, plan: &Plan, devices: Devices) -> io::Result<LocalProcess> {
         let invocation = &self.case.invocation;
         let mut launch = Launch::new(&invocation.program, &invocation.folder);
-        launch.arguments.clone_from(&invocation.arguments);
+        launch.arguments = match plan.extra.sharing {
+            Some(sharing) => arguments_for(&plan::tests_of(plan), Some(sharing.threads)),
+            None => invocation.arguments.clone(),
+        };
         launch.environment.clone_from(&invocation.environment);
         launch.environment.push(("TMPDIR".to_owned(), self.temporary_folder(plan).0.to_owned()));
         launch.seed = plan.seed;
-        launch.rules = plan.extra.behaviours().supervisor;
+        let behaviours = plan.extra.revision.behaviours();
+        launch.rules = behaviours.supervisor;
         launch.processors = self.processors;
         launch.memory_max = self.limits.memory;
         launch.cpu_max = self.limits.cpu_limit;
-        // Some generators of random numbers are seeded from a clock.
-        let time_of_day = Random::new(plan.seed, "clock").below(DAY * NANOSECONDS).cast_signed();
-        let boot = Boot { time: -time_of_day - (DAY * NANOSECONDS).cast_signed(), id: 0 };
+        let boot = Boot { time: -clock::time_of_day(plan.seed) - clock::DAY, id: 0 };
+        let test = behaviours.has_test_settings.then_some(self.test_settings(plan));
         let calls_max = Some(self.limits.max_calls);
-        let mut process = tracer.spawn_with(&launch, Devices { boot, calls_max, ..devices })?;
-        process.set_clock_offset(self.date + time_of_day);
+        let mut process =
+            tracer.spawn_with(&launch, Devices { boot, calls_max, test, ..devices })?;
         process.end_input();
         plan.preemptions.iter().for_each(|it| process.preempt_later(it.preemption.clone()));
         Ok(process)
     }
 
-    fn attempt(&self, tracer: &Tracer, plan: Plan) -> Result<Record, String> {
+    fn attempt(&self, tracer: &Tracer, plan: Plan, start: i64) -> Result<Record, String> {
         let cannot_start = |error| format!("it can't be started: {error}");
         let root = scratch::unlisted_folder().map_err(cannot_start)?;
         let interface = Interface::new(Ipv4Addr::new(10, 0, 0, 1), plan.seed);
         let outside = OutsideFiles::new(root.path());
         let cores = self.core_files.clone().map(CoreFiles::new);
         let namespace = self.namespace(root.path(), &plan).map_err(cannot_start)?;
+        let resources = (self.takes_stacks && self.case.id.is_together).then(Resources::default);
         let devices = Devices {
+            resources: resources.clone(),
             namespace: Some(namespace.clone()),
             interface: Some(interface.clone()),
             outside: Some(outside.clone()),
@@ -189,6 +230,7 @@ impl<'a> Machine<'a> {
             ..Devices::default()
         };
         let mut process = self.start(tracer, &plan, devices).map_err(cannot_start)?;
+        process.set_clock_offset(plan.extra.date.offset() + start);
         if self.takes_stacks {
             tracer.record_stacks();
         }
@@ -210,7 +252,7 @@ impl<'a> Machine<'a> {
         })?;
         run.denied = ending.denied;
         let is_blocked = ending.failure.is_none() && run.end > last_activity + NETWORK_TIMEOUT_MAX;
-        if is_blocked && plan.extra.behaviours().blocked_run_ends_at_last_activity {
+        if is_blocked && plan.extra.revision.behaviours().blocked_run_ends_at_last_activity {
             run.end = last_activity;
         }
         run.is_given_up = ending.failure.is_none() && next.is_some() && !is_blocked;
@@ -220,6 +262,7 @@ impl<'a> Machine<'a> {
         run.lacks_evidence = ending.failure == Some(Failure::Exited(0))
             && (is_ended_by_test || self.case.harness.lacks_evidence(&run.stdout.text));
         if self.takes_stacks {
+            run.shared = resources.iter().flat_map(Resources::shared).collect();
             run.stacks = Stacks::recorded_by(tracer);
             let threads = waiting_threads(&[Some(&process)]).into_iter();
             run.stacks.threads = threads.map(|(node, thread)| Waiter::new(node, thread)).collect();

@@ -1,9 +1,11 @@
 //! A test under the supervisor.
 //!
 //! Seed 0 has no preemption, and always runs first. This *baseline* shows whether the test has
-//! threads to preempt, and how long it takes.
+//! threads to preempt, which events a slow machine could delay, and how long it takes.
 
+pub mod clock;
 pub mod coverage;
+mod draws;
 pub mod machine;
 pub mod plan;
 pub mod revision;
@@ -11,16 +13,18 @@ pub mod run;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use seedbed_programs::harness::stages::{self, STAGES, Stages};
+use seedbed_programs::harness::stages::{STAGES, Stages};
+use seedbed_programs::harness::time::Time;
 use seedbed_programs::harness::verdict::{Stop, Verdict};
+use seedbed_supervisor::DelayPoint;
 use seedbed_support::interrupt::interrupted;
 
 use crate::case::{Case, Harness};
 use crate::host_files;
-use crate::options::Limits;
+use crate::options::{Limits, Variation};
 use machine::{Machine, Record};
 use plan::Plan;
 use run::{ENDS, Run};
@@ -40,8 +44,12 @@ pub struct Baseline {
 pub struct Simulation {
     pub case: Case,
     limits: Limits,
+    /// The time that the delays and the preemptions of one run may take together.
+    pub max_delay: Time,
     pub baseline: Baseline,
     stages: Stages<Plan>,
+    /// The real time of the last coverage run.
+    microseconds_of_coverage_run: AtomicU64,
     /// Whether a run has ended that is far longer than the baseline.
     has_long_runs: AtomicBool,
 }
@@ -61,17 +69,19 @@ pub fn verdict_of(stop: Option<Stop>) -> Result<Verdict, String> {
 
 impl Simulation {
     /// Runs the baseline of `case`.
-    pub fn new(case: &Case, limits: Limits) -> Result<Simulation, String> {
+    pub fn new(case: &Case, limits: Limits, variation: Variation) -> Result<Simulation, String> {
         let begin = host_files::now();
         let Record { plan, run, stop, outside, .. } =
-            Machine::new(case, limits).run(&plan::baseline())?;
+            Machine::new(case, limits).run(&plan::baseline(case, variation.date))?;
         let time = host_files::now() - begin;
         let verdict = verdict_of(stop)?;
         Ok(Simulation {
             case: case.clone(),
             limits,
+            max_delay: variation.max_delay,
             baseline: Baseline { verdict, plan, run, outside_writes: outside.written, time },
             stages: Stages::default(),
+            microseconds_of_coverage_run: AtomicU64::new(0),
             has_long_runs: AtomicBool::new(false),
         })
     }
@@ -115,17 +125,20 @@ impl Simulation {
         (self.case.harness == Harness::Libtest).into()
     }
 
-    /// Whether the test has started a thread or a process in `run`.
+    /// Whether this is a single test that has started a thread or a process in `run`.
     pub fn has_threads(&self, run: &Run) -> bool {
-        run.usage.further_threads > self.first_thread()
+        !self.case.id.is_together && run.usage.further_threads > self.first_thread()
     }
 
-    /// Whether the test has no second thread or process, no timer and no random byte.
-    pub fn needs_one_seed(&self) -> bool {
-        let run = &self.baseline.run;
-        !self.has_threads(run)
-            && !run.usage.has_timer
-            && run.usage.newest_random_thread < Some(self.first_thread())
+    /// Whether the test reads a clock or has a timer in seed 0.
+    pub fn observes_time(&self) -> bool {
+        let usage = &self.baseline.run.usage;
+        usage.has_timer || usage.passes_of(DelayPoint::ClockReading) > 0
+    }
+
+    /// Whether this case runs several tests, but only one at a time.
+    pub fn is_sequential(&self) -> bool {
+        self.case.group.threads_max == Some(1)
     }
 
     pub fn has_partial_coverage(&self) -> bool {
@@ -135,6 +148,6 @@ impl Simulation {
     /// The plans of the coverage runs that the seeds up to `last` have needed, and that have
     /// failed.
     pub fn failing_coverage_plans(&self, last: u64) -> impl Iterator<Item = &Plan> {
-        self.stages.finished(stages::of_seed(last)).flat_map(|covered| &covered.failing)
+        self.stages.finished(self.stage_of(last)).flat_map(|covered| &covered.failing)
     }
 }

@@ -24,6 +24,10 @@ pub struct Behaviours {
     pub has_users_tmpdir: bool,
     /// A run that is blocked for ever ends at the time of its last activity.
     pub blocked_run_ends_at_last_activity: bool,
+    /// The machine observes the readings of its clocks, and the seed moves addresses.
+    pub has_test_settings: bool,
+    /// No file of the workspace is newer than the date.
+    pub clamps_file_times: bool,
 }
 
 impl Revision {
@@ -41,6 +45,8 @@ impl Revision {
             },
             has_users_tmpdir: self >= Revision::FileIdentity,
             blocked_run_ends_at_last_activity: self >= Revision::FileIdentity,
+            has_test_settings: self >= Revision::FileIdentity,
+            clamps_file_times: self >= Revision::FileIdentity,
         }
     }
 }

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use seedbed_programs::harness::stacks::Stacks;
 use seedbed_programs::harness::time::Time;
-use seedbed_supervisor::local::{Denied, Usage};
-use seedbed_supervisor::{Site, Switch};
+use seedbed_supervisor::local::{Denied, Resource, Usage};
+use seedbed_supervisor::{Preemption, Site, Switch};
 use serde::{Deserialize, Serialize};
 
 /// The property that a test exits with 0.
@@ -54,6 +54,24 @@ pub struct Run {
     /// The first other machine to which the test has sent a packet, in vain.
     #[serde(skip)]
     pub unreachable: Option<SocketAddr>,
+    /// The files and the ports that several tests have used, in a run that takes stacks.
+    #[serde(skip)]
+    pub shared: Vec<Resource>,
+}
+
+impl Run {
+    /// The preemptions and the delays that have happened, in their order.
+    pub fn preempted_by(&self) -> impl Iterator<Item = &Preemption> {
+        self.preemptions.iter().filter_map(|switch| match switch {
+            Switch::Preempted { by, .. } => Some(by),
+            _ => None,
+        })
+    }
+
+    /// The number of delays that have happened.
+    pub fn delays(&self) -> usize {
+        self.preempted_by().filter(|it| it.delay_point.is_some()).count()
+    }
 }
 
 /// The end of what a test has written to one stream.

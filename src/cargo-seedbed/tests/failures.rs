@@ -11,7 +11,7 @@ pub fn a_race_is_found_replayed_debugged_and_kept() {
     let project = Project::with_default_profile();
     let parts = ["an update is lost", "stdout:\n      counting\n    stderr:", "fixture::increment"];
     let found = project.run("cargo seedbed test race_loses --seeds 0..1000").expect(1, &parts);
-    let found = found.expect(1, &["FLAKY", "of 5 runs"]);
+    let found = found.expect(1, &["FLAKY", "natively, it "]);
     let replay = project.run(found.after("replay:")).expect(1, &parts);
     assert!(!replay.stdout.contains("differs"), "{}", replay.stdout);
     let frames = ["rust_panic", "in fixture::race_loses_an_update () at lib.rs:"];

@@ -10,6 +10,8 @@ mod help;
 mod native;
 mod project;
 mod reports;
+mod timing;
+mod together;
 mod verdicts;
 
 use std::process::ExitCode;
@@ -64,6 +66,12 @@ fn main() -> ExitCode {
         reports::a_report_that_is_lost_is_an_error,
         reports::junit_tells_a_failure_from_a_test_without_a_verdict,
         reports::a_likely_cause_needs_a_run_that_passes_without_it,
+        timing::seeds_vary_addresses_and_the_readings_of_the_clock,
+        timing::only_a_delay_within_the_bound_makes_a_test_flaky,
+        timing::a_test_that_passes_only_on_a_slow_machine_is_a_difference,
+        timing::an_option_sets_the_date_and_a_trace_keeps_it,
+        together::the_seed_decides_the_order_unless_tests_run_one_at_a_time,
+        together::an_option_or_nextest_keeps_the_tests_apart,
         verdicts::a_plain_test_needs_one_seed_and_keeps_its_attributes,
         verdicts::a_test_has_its_folder_and_variables_and_changes_nothing,
         verdicts::native_runs_tell_a_difference_from_a_flaky_test,
@@ -82,6 +90,11 @@ fn main() -> ExitCode {
         native::a_native_run_is_killed_if_it_is_blocked_but_not_if_it_is_slow,
         native::a_native_run_that_waits_for_a_server_may_restore_its_file,
         reports::a_blocked_run_has_its_stacks_and_is_not_said_to_sleep,
+        timing::a_report_names_the_least_delay_and_its_place,
+        timing::seeds_go_to_the_tests_where_they_can_pay,
+        timing::a_failure_is_brief_and_its_cause_is_reported_once,
+        together::a_clash_shrinks_to_its_tests_and_names_what_they_share,
+        together::a_race_between_tests_is_found_and_kept,
         verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];
     let trials = quick.map(|it| trial(it, false)).into_iter().chain(slow.map(|it| trial(it, true)));

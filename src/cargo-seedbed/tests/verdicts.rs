@@ -6,7 +6,7 @@ use crate::project::Project;
 
 pub fn a_plain_test_needs_one_seed_and_keeps_its_attributes() {
     let project = Project::new();
-    let parts = ["3 tests (1 ignored)", "plain_panic (1 seed)", "reads its standard input"];
+    let parts = ["3 tests (1 ignored)", "plain_panic (1 seed, ", "reads its standard input"];
     let ended = project.run("cargo seedbed test plain").expect(0, &parts);
     ended.expect(0, &["3 passed", "left out: the documentation tests of fixture"]);
     let parts = ["BROKEN", "fails 5 of 5 runs", "did not panic as expected"];

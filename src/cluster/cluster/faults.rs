@@ -139,4 +139,12 @@ impl<O: Object> Cluster<O> {
     pub fn starvation(self, time: Duration) -> Self {
         self.with(|it| it.file.starvation = Some(time.as_secs_f64()))
     }
+
+    /// Makes the servers, or a single node, slow machines. Their sleeps and timeouts may end late,
+    /// their threads and children may start late or stall, and their work may take time. The delays
+    /// that come with one step take at most `time` together: from 1 ms to a quarter of the step
+    /// timeout. A failure shrinks to the least delay that causes it.
+    pub fn max_delay(self, time: Duration) -> Self {
+        self.with(|it| it.file.max_delay = Some(time.as_secs_f64()))
+    }
 }

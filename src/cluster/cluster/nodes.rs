@@ -3,9 +3,9 @@
 use std::process::Termination;
 use std::time::{Duration, SystemTime};
 
-use seedbed_programs::clusters::date::Date;
 use seedbed_programs::clusters::file::Command;
 use seedbed_programs::clusters::template::literal;
+use seedbed_programs::harness::date::Date;
 
 use super::Cluster;
 #[cfg(feature = "tokio")]

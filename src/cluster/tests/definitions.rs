@@ -61,6 +61,7 @@ fn everything() -> Cluster {
         .one_file_system()
         .preemptions(true)
         .starvation(8 * SECOND)
+        .max_delay(SECOND / 2)
         .duration(9 * SECOND)
         .rate(11.0)
         .latencies([SECOND])

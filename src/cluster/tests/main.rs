@@ -2,6 +2,7 @@
 
 mod crashes;
 mod definitions;
+mod delays;
 mod deployments;
 mod faults;
 mod from_cargo;

@@ -8,7 +8,6 @@ use seedbed_supervisor::network::ipv6_of;
 use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 
-use super::date::Date;
 use super::file::{self, File, FileSystem, duration};
 pub use super::nodes::{ClientKind, Node, OWN_FOLDER, Role};
 use super::nodes::{Member, members};
@@ -16,6 +15,7 @@ use super::overrides;
 use super::targets::Targets;
 use super::tasks::Tasks;
 use super::template::Placeholders;
+use crate::harness::date::Date;
 use crate::harness::front_end::{FrontEnd, Setting};
 use crate::harness::options::table;
 use crate::harness::preemptions::LONG_DELAY_MAX;
@@ -70,6 +70,8 @@ pub struct Cluster {
     pub has_preemptions: bool,
     /// The time for which a preempted thread may stand still, if that exceeds the default.
     pub starvation: Option<Time>,
+    /// The time that the delays of a slow machine may take together, if the test has them.
+    pub max_delay: Option<Time>,
     /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
     /// given.
     pub latencies: Vec<u16>,
@@ -176,12 +178,39 @@ impl Source {
     }
 }
 
+/// The `date` of `file`, or else the default.
+fn date(file: &File) -> Result<Date, String> {
+    let text = match &file.date {
+        None => return Ok(Date::default()),
+        Some(toml::Value::Datetime(date)) => date.to_string(),
+        Some(other) => super::file::plain(other),
+    };
+    Date::parse(&text).map_err(|reason| format!("`date` {reason}"))
+}
+
+/// The most seconds for which a thread may stand still, so that no step seems to hang.
+fn longest_standstill(file: &File) -> f64 {
+    const SECONDS_MAX: f64 = 3_600.0;
+    SECONDS_MAX.min(file.step_timeout.unwrap_or(STEP_SECONDS) / 4.0)
+}
+
+/// The `max_delay` of `file`. Fails if it has no effect, or would make a step seem to hang.
+fn max_delay(file: &File) -> Result<Option<Time>, String> {
+    const LEAST: f64 = 0.001;
+    let Some(seconds) = file.max_delay else { return Ok(None) };
+    let most = longest_standstill(file);
+    if (LEAST..=most).contains(&seconds) {
+        Ok(Some(time::from_seconds(seconds)))
+    } else {
+        Err(format!("`max_delay` must be from {LEAST} to {most} s, with this step timeout"))
+    }
+}
+
 /// The `starvation` of `file`. Fails if it has no effect, or would make a step seem to hang.
 fn starvation(file: &File, front_end: FrontEnd) -> Result<Option<Time>, String> {
-    const SECONDS_MAX: f64 = 3_600.0;
     let Some(seconds) = file.starvation else { return Ok(None) };
     let least = time::in_seconds(LONG_DELAY_MAX);
-    let most = SECONDS_MAX.min(file.step_timeout.unwrap_or(STEP_SECONDS) / 4.0);
+    let most = longest_standstill(file);
     if !file.preemptions {
         Err(format!(
             "`starvation` has no effect without `{}`",
@@ -280,6 +309,7 @@ impl Cluster {
             )?,
             has_preemptions: file.preemptions,
             starvation: starvation(file, front_end)?,
+            max_delay: max_delay(file)?,
             latencies: file.latencies.clone(),
             required_assertions: file.required_assertions.clone(),
             file_system: file.file_system,
@@ -287,7 +317,7 @@ impl Cluster {
             may_stay_unavailable: file.may_stay_unavailable,
             each_takes_writes: file.each_takes_writes,
             may_stay_down: file.may_stay_down.map_or(0, usize::from),
-            date: Date::of(file.date.as_ref())?,
+            date: date(file)?,
             nodes,
             tasks,
             targets: Targets::new(&file.faults, &names[..faulty], servers, front_end)?,
@@ -395,13 +425,12 @@ impl Cluster {
     /// The indices of the nodes whose threads are preempted: the servers, or the clients of a
     /// cluster that has no server.
     pub fn preempted_nodes(&self) -> Range<usize> {
-        if !self.has_preemptions {
-            0..0
-        } else if self.servers().is_empty() {
-            self.clients()
-        } else {
-            self.servers()
-        }
+        if self.has_preemptions { self.tested_nodes() } else { 0..0 }
+    }
+
+    /// The servers, or the clients if there is no server.
+    pub fn tested_nodes(&self) -> Range<usize> {
+        if self.servers().is_empty() { self.clients() } else { self.servers() }
     }
 
     pub fn name_of(&self, node: usize) -> &str {

@@ -59,6 +59,8 @@ enum Gap<'a> {
     },
     Leader,
     Fault(Nemesis),
+    /// The delays of a slow machine.
+    Delay,
     /// One of the user's several faults, by its name.
     CustomFault(&'a str),
     /// The `upgrade` of this server.
@@ -79,6 +81,8 @@ impl Gap<'_> {
             Some(Gap::Leader)
         } else if let Some(kind) = settings.nemesis.iter().find(|it| !totals.has_tested(**it)) {
             Some(Gap::Fault(*kind))
+        } else if totals.statistics.delays == Some(0) {
+            Some(Gap::Delay)
         } else if let Some((name, _)) = custom_faults.iter().find(|(_, runs)| **runs == 0) {
             Some(Gap::CustomFault(name))
         } else if let Some(server) =
@@ -113,6 +117,7 @@ impl Gap<'_> {
                 front_end
                     .spell(". Only `faulty-links` or `beside` exposes the link of a client", "")
             ),
+            Gap::Delay => "`max_delay` has delayed no thread: it needs more seeds".to_owned(),
             Gap::CustomFault(name) => {
                 format!("the fault `{name}` never takes effect before a call that succeeds")
             }

@@ -47,6 +47,9 @@ pub struct File {
     /// The seconds for which a preempted thread may stand still.
     #[serde(default, deserialize_with = "units::seconds")]
     pub starvation: Option<f64>,
+    /// The seconds by which a slow machine may delay a thread.
+    #[serde(default, deserialize_with = "units::seconds")]
+    pub max_delay: Option<f64>,
     /// The mean latencies in milliseconds, of which each seed takes one unless `--latency` is
     /// given.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

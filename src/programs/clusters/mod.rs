@@ -52,7 +52,6 @@
 mod assertions;
 pub mod closures;
 pub mod cluster;
-pub mod date;
 mod difference;
 mod evidence;
 mod faults;
@@ -261,6 +260,7 @@ impl test::Test for Test {
         } else {
             plan.add_preemptions(&self.cluster, &BTreeMap::new());
         }
+        plan.add_delays(&self.cluster);
         Trace::record(self, commands, &plan)
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_support::small::SmallMap;
+use seedbed_support::sorting::CompactSort;
 use serde_json::Value;
 
 use super::cluster::Cluster;
@@ -10,6 +11,7 @@ use super::faults::{self, Fault};
 use super::permanent;
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
+use crate::harness::delays;
 use crate::harness::long_faults;
 use crate::harness::period::PlannedFault;
 use crate::harness::plan;
@@ -26,6 +28,8 @@ const BURST_ONE_IN: u64 = 12;
 const RACY_BURST_ONE_IN: u64 = 3;
 /// The number of preemptions that come with each call, and that are drawn by their kinds.
 const PREEMPTIONS_PER_CALL: usize = 2;
+/// On a slow machine, one in `DELAYED_ONE_IN` calls comes with delays.
+const DELAYED_ONE_IN: u64 = 4;
 /// The most calls in one burst.
 const BURST_MAX: usize = 4;
 
@@ -141,7 +145,27 @@ impl Plan {
         }
     }
 
-    /// The plan of a seed, without its preemptions.
+    /// Adds the delays of a slow machine, if the `cluster` has one. They come with some of the
+    /// calls, or without calls at the beginning.
+    pub fn add_delays(&mut self, cluster: &Cluster) {
+        let Some(bound) = cluster.max_delay else { return };
+        let nodes = cluster.tested_nodes();
+        let random = &mut Random::new(self.seed, "delayed calls");
+        let delayed = self.calls.iter().filter(|_| random.one_in(DELAYED_ONE_IN));
+        let mut times = Vec::from_iter(delayed.map(|call| call.time));
+        if times.is_empty() {
+            times.push(0);
+        }
+        for (number, time) in times.into_iter().enumerate() {
+            let node = nodes.start + random.index(nodes.len());
+            for preemption in delays::draw_without_counts(bound, self.seed, number) {
+                self.preemptions.push(PlannedPreemption { time, node, preemption });
+            }
+        }
+        self.preemptions.compact_sort_by_key(|planned| planned.time);
+    }
+
+    /// The plan of a seed, without its preemptions and its delays.
     pub fn of_seed(
         cluster: &Cluster,
         workload: Option<&Workload>,

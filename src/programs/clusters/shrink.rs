@@ -25,7 +25,7 @@ pub fn candidates(cluster: &Cluster, pass: OwnPass, best: &Trace) -> Vec<Plan> {
         OwnPass::Cut => vec![cut_after_violation(best)],
         OwnPass::Core => with_only_core(best),
         OwnPass::Client => without_a_client(cluster, &best.plan),
-        OwnPass::Node => Vec::new(),
+        OwnPass::Node | OwnPass::Milder => Vec::new(),
     }
 }
 

@@ -156,6 +156,9 @@ pub struct Statistics {
     /// The number of preemptions that have stopped a thread.
     #[serde(default)]
     pub preemptions: u64,
+    /// The number of delays that have happened; `None` unless the test has a slow machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delays: Option<u64>,
     /// Whether the preemptions come from a coverage run that has not followed all code.
     #[serde(default)]
     pub is_coverage_partial: bool,
@@ -197,6 +200,9 @@ impl AddAssign for Statistics {
         add(&mut self.packets, next.packets);
         add(&mut self.aimed, next.aimed);
         add(&mut self.preemptions, next.preemptions);
+        if let Some(delays) = next.delays {
+            add(self.delays.get_or_insert(0), delays);
+        }
         self.is_coverage_partial = self.is_coverage_partial || next.is_coverage_partial;
         for (message, runs) in next.assertions {
             add(self.assertions.entry(message).or_default(), runs);
@@ -237,13 +243,15 @@ fn custom_faults(test: &Test, trace: &Trace) -> BTreeMap<String, u64> {
 pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statistics> {
     let Trace { plan, run, verdict, .. } = trace;
     let events = || run.events.iter().map(|timed| &timed.event);
+    let delays = run.preemptions().filter(|it| it.delay_point.is_some()).count() as u64;
     let mut statistics = Statistics {
         unanswered: run.unanswered() as u64,
         packets: run.packets,
         is_coverage_partial: test.cluster.has_preemptions
             && plan.seed > 0
             && test.covered(commands, test.stage_of(plan.seed)).is_ok_and(|it| it.is_partial),
-        preemptions: run.preemptions().count() as u64,
+        preemptions: run.preemptions().count() as u64 - delays,
+        delays: test.cluster.max_delay.and(Some(delays)),
         incidents: Incidents::of_run(test, trace),
         aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
         scripted: run.scripted.len() as u64,

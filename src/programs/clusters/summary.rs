@@ -167,6 +167,9 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
     if preemptions > 0 {
         lines.push(format!("threads are preempted {}", counted(preemptions, "time")));
     }
+    if let Some(delays) = totals.statistics.delays {
+        lines.push(format!("a slow machine delays threads {}", counted(delays, "time")));
+    }
     if let tested @ 1.. = totals.statistics.assertions.values().filter(|it| **it > 0).count() {
         lines.push(format!("tested: {}", counted(tested, "assertion")));
     }

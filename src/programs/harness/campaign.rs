@@ -128,8 +128,11 @@ impl<T: Test> Campaign<T> {
             // The number of jobs may change, and a pool runs ahead of its results. So the seeds run
             // in batches, each as large as all before it.
             let batch = if jobs == 1 { 1 } else { finished.max(jobs as u64) };
-            let count = batch.min(seeds.count() - finished) as usize;
             let first = finished;
+            // No seed may run ahead that needs coverage runs, since the seeds may end before it.
+            let time_to_begin = |index| test.time_to_begin(programs, seeds.nth(index));
+            let later = first + 1..seeds.count().min(first + batch);
+            let count = 1 + later.take_while(|index| time_to_begin(*index).is_zero()).count();
             let run = |index: usize| work(first + index as u64);
             in_order(jobs, count, &Progress::hidden(), run, |result| {
                 finished += 1;
@@ -137,15 +140,15 @@ impl<T: Test> Campaign<T> {
                 observer.seed_has_run();
                 goes_on = result.map(|result| {
                     campaign.add(result);
-                    T::goes_on(&campaign.summary, deadline.is_some_and(|end| T::now() >= end))
+                    let is_late = |end| T::now() + time_to_begin(finished) >= end;
+                    T::goes_on(&campaign.summary, deadline.is_some_and(is_late))
                 });
                 goes_on == Ok(true)
             });
         }
         goes_on?;
-        let last = campaign.summary.totals.seeds.end.saturating_sub(1);
         if campaign.summary.verdict().violation().is_none()
-            && let Some(trace) = test.failure_of_coverage(programs, last)
+            && let Some(trace) = test.failure_beside_seeds(programs, &campaign.summary)
         {
             campaign.summary.totals.ending = None;
             campaign.add(SeedResult { totals: test.totals(programs, &trace), trace });

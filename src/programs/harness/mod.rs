@@ -14,13 +14,14 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
+//! | `time`, `date`, `random`, `scratch`, `text` | times, random streams, temporary folders, text |
 //! | `processor`, `executable`, `sha256`, `digests` | processors, and the files of programs |
 //! | `one_shot` | a command that runs to its exit |
 //! | `front_end`, `points`, `topology`, `settings`, `limits`, `options` | the options of a test |
 //! | `queue`, `latency`, `period` | the parts of an event loop |
 //! | `nemesis`, `long_faults`, `aim` | the faults that a seed draws |
-//! | `transactions`, `strategies`, `preemptions`, `stages`, `plan` | its calls and preemptions |
+//! | `transactions`, `strategies`, `preemptions`, `delays` | its calls, preemptions and delays |
+//! | `stages`, `plan` | the coverage runs, and all that a run depends on |
 //! | `verdict`, `outside`, `judges`, `stacks`, `totals`, `size`, `test` | runs and what they show |
 //! | `observer`, `campaign` | a range of seeds |
 //! | `shrink`, `failure_rate`, `schedules` | smaller plans, and other schedules of a plan |
@@ -30,6 +31,8 @@
 pub mod aim;
 pub mod campaign;
 pub mod colours;
+pub mod date;
+pub mod delays;
 pub mod digests;
 pub mod driver;
 pub mod executable;

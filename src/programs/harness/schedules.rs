@@ -22,6 +22,9 @@ use super::verdict::{AVAILABILITY, Skip, Verdict};
 /// The number of schedules that try one substitute for a lost preemption point.
 const PER_SUBSTITUTE: u32 = 2;
 
+/// The microseconds that a delay lasts longer under other schedules, besides a tenth of its length.
+const SPARE_DELAY: u32 = 50;
+
 /// Runs saved plans in the current test, with the current programs.
 pub struct Replayer<'a, T: Test> {
     pub test: &'a T,
@@ -74,6 +77,11 @@ impl<T: Test> Replayer<'_, T> {
                 } else {
                     points.draw_similar(site, random).or_else(|| Some(site.clone()))
                 };
+            }
+            // Shrinking has left no time to spare, and an edit shifts the timing.
+            if number > 0 && preemption.delay_point.is_some() {
+                preemption.delay =
+                    preemption.delay.saturating_add(preemption.delay / 10 + SPARE_DELAY);
             }
             // After an edit, threads may pass the point more or less often.
             if number % 2 == 1 {

@@ -41,6 +41,8 @@ pub enum OwnPass {
     Client,
     /// Removes one node.
     Node,
+    /// Replaces a fault by a milder one.
+    Milder,
 }
 
 /// What a trace was like before it was shrunk.
@@ -59,6 +61,7 @@ pub enum Measure {
     Faults,
     Nodes,
     Clients,
+    Tests,
     Preemptions,
     Microseconds,
 }
@@ -81,6 +84,7 @@ impl Measure {
             Measure::Faults => "fault",
             Measure::Nodes => "node",
             Measure::Clients => "client",
+            Measure::Tests => "test",
             Measure::Preemptions => "preemption",
             Measure::Microseconds => {
                 let before = time::in_seconds(before as Time);

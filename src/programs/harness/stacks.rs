@@ -10,11 +10,12 @@ mod tests;
 
 use seedbed_supervisor::local::Tracer;
 use seedbed_supervisor::stack::{self, Awaited, WaitingThread};
+use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use super::text::excerpt;
 use super::time::{self, NANOSECONDS, Time};
-use frame::Frame;
+use frame::{Frame, Owner};
 
 /// The most consecutive frames of one dependency that a listing has for a preemption.
 const DEPTH_OF_PREEMPTION: usize = 12;
@@ -44,6 +45,17 @@ impl Stack {
     pub fn lines(&self, is_full: bool) -> Vec<String> {
         let depth = if is_full { None } else { Some(DEPTH_OF_PREEMPTION) };
         folding::lines(&self.frames, depth)
+    }
+
+    /// The indented lines of the user's frames, between which the others are folded.
+    pub fn brief_lines(&self) -> Vec<String> {
+        folding::brief_lines(&self.frames)
+    }
+
+    /// The innermost frame of the user in words, or else the innermost frame of all.
+    pub fn place(&self) -> Option<String> {
+        let own = self.frames.iter().find(|frame| frame.owner == Owner::User);
+        own.or(self.frames.first()).map(Frame::to_string)
     }
 }
 
@@ -144,6 +156,33 @@ impl Stacks {
             }
         }
         lines
+    }
+
+    /// The lines on the threads at a hang, with only the user's frames. Threads with one stack are
+    /// listed once, and those that run only code of the system not at all, unless all do.
+    pub fn brief_threads(&self) -> Vec<String> {
+        let is_telling =
+            |waiter: &&Waiter| waiter.stack.frames.iter().any(|it| it.owner != Owner::System);
+        let mut rest = Vec::from_iter(self.threads.iter().filter(is_telling));
+        if rest.is_empty() {
+            rest.extend(&self.threads);
+        }
+        let mut lines = Vec::new();
+        while let Some(&first) = rest.first() {
+            let others =
+                rest.extract_if(.., |it| it.stack.frames == first.stack.frames).count() - 1;
+            lines.push(match others {
+                0 => first.sentence(),
+                _ => format!("{}, like {}", first.sentence(), counted(others, "other thread")),
+            });
+            lines.extend(first.stack.brief_lines());
+        }
+        lines
+    }
+
+    /// The places at which the threads of a hang wait.
+    pub fn places_of_threads(&self) -> impl Iterator<Item = String> {
+        self.threads.iter().filter_map(|waiter| waiter.stack.place())
     }
 
     /// The advice on how to get the source lines that frames lack, if any do.

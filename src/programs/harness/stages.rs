@@ -46,6 +46,11 @@ pub fn of_seed(seed: u64) -> usize {
     ALL_STAGES.partition_point(|stage| stage.first_seed <= seed) - 1
 }
 
+/// The most coverage runs of `stage`.
+pub fn runs_of(stage: usize) -> u32 {
+    ALL_STAGES[stage].covered.clone().count() as u32
+}
+
 /// The only preemption of the coverage run of `seed`, if that run is to have just one.
 pub fn only_preemption(points: &PreemptionPoints, seed: u64) -> Option<Preemption> {
     if !seed.is_multiple_of(WAKE_UP_PERIOD) {

@@ -1,6 +1,6 @@
 //! Where the threads of a node have switched, in words.
 
-use seedbed_supervisor::{Site, Switch};
+use seedbed_supervisor::{DelayPoint, Site, Switch};
 
 use super::stacks::Stack;
 use super::text::excerpt;
@@ -19,9 +19,29 @@ fn place(site: Option<&Site>, descriptor: Option<i32>) -> String {
     }
 }
 
+/// A delay of these `microseconds` as a clause, such as `this sleep ends 2 ms late`. The stack of
+/// its thread shows the place.
+pub fn delay(point: DelayPoint, microseconds: u32) -> String {
+    let length = time::in_unit(microseconds.into());
+    match point {
+        DelayPoint::Sleep => format!("this sleep ends {length} late"),
+        DelayPoint::Timeout => format!("this timeout expires {length} late"),
+        DelayPoint::Start => format!("the thread or process spawned here starts {length} late"),
+        DelayPoint::WakeUp => format!("this wait ends {length} late"),
+        DelayPoint::ClockReading => {
+            format!("the work before this reading of the clock takes {length} longer")
+        }
+        _ => format!("the work before this system call takes {length} longer"),
+    }
+}
+
 /// A switch in words, such as `thread 2 resumes`. The `stack` of a preemption names its thread.
 pub fn line(switch: &Switch, stack: Option<&Stack>) -> String {
     match switch {
+        Switch::Preempted { thread, by, .. } if let Some(point) = by.delay_point => {
+            let thread = stack.map_or(format!("thread {thread}"), Stack::title);
+            format!("{thread} is slow: {}", delay(point, by.delay))
+        }
         Switch::Preempted { thread, by, .. } if by.is_spurious_wake_up => {
             stack.map_or(format!("thread {thread}"), Stack::title) + " has a spurious wake-up"
         }

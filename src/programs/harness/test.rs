@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::AddAssign;
 use std::path::PathBuf;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use seedbed_supervisor::Preemption;
 use serde::de::DeserializeOwned;
@@ -18,6 +18,9 @@ use super::settings::Settings;
 use super::size::{Cost, Effort, OwnPass, Size, Unshrunk};
 use super::totals::Totals;
 use super::verdict::{Stop, Verdict, WITHIN_LIMITS};
+
+/// The number of further seeds with which shrinking tries a candidate that has preemptions.
+pub const SEEDS_OF_RACE: u64 = 3;
 
 /// The plan of the kind of test `T`.
 pub type PlanOf<T> = Plan<<T as Test>::Request, <T as Test>::Fault, <T as Test>::Extra>;
@@ -42,6 +45,8 @@ pub trait Test: Sized + Sync {
     type Statistics: Default + AddAssign + Send + Serialize + DeserializeOwned;
 
     const EFFORT: Effort;
+    /// Whether shrinking finds the least length of each long preemption, and not only of each delay.
+    const BISECTS_PREEMPTIONS: bool = false;
     /// Why a test is incomplete if two runs of one seed differ.
     const NONDETERMINISTIC: &str = "a seed is nondeterministic";
 
@@ -112,9 +117,19 @@ pub trait Test: Sized + Sync {
         summary.totals.ending.is_none() && !is_late
     }
 
-    /// A failure in the coverage runs that the seeds up to `last` have needed, if those runs are
-    /// judged.
-    fn failure_of_coverage(&self, _: &Self::Programs, _last: u64) -> Option<Trace<Self>> {
+    /// The expected time of the coverage runs with which `_seed` would begin, and of enough seeds to
+    /// make them pay. The seeds end before this one if they have less time left.
+    fn time_to_begin(&self, _: &Self::Programs, _seed: u64) -> Duration {
+        Duration::ZERO
+    }
+
+    /// A failure in the runs that come with the passing seeds of `_summary`, such as the coverage
+    /// runs, if those are judged.
+    fn failure_beside_seeds(
+        &self,
+        _: &Self::Programs,
+        _summary: &Summary<Self>,
+    ) -> Option<Trace<Self>> {
         None
     }
 
@@ -161,6 +176,12 @@ pub trait Test: Sized + Sync {
     /// Each pass only removes something from the plan, but that may make the run longer.
     fn is_better(_candidate: &Trace<Self>, _best: &Trace<Self>) -> bool {
         true
+    }
+
+    /// The number of further seeds with which a smaller candidate for `plan` is tried. Whether a
+    /// preemption hits a race depends on the order of the threads, which any change of a plan shifts.
+    fn further_seeds(plan: &PlanOf<Self>) -> u64 {
+        if plan.preemptions.is_empty() { 0 } else { SEEDS_OF_RACE }
     }
 
     /// The candidates of a pass for the `best` trace so far, the most promising first.

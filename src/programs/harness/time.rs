@@ -21,3 +21,12 @@ pub fn shown(time: Time) -> String {
 pub fn in_seconds(time: Time) -> f64 {
     time as f64 / SECOND as f64
 }
+
+/// A short time in the unit that suits it, such as `0.15 ms` or `2 s`.
+pub fn in_unit(time: Time) -> String {
+    if time < SECOND {
+        format!("{} ms", time as f64 / MILLISECOND as f64)
+    } else {
+        format!("{} s", in_seconds(time))
+    }
+}

@@ -49,7 +49,7 @@ pub fn candidates(pass: OwnPass, best: &Trace) -> Vec<Plan> {
             let nodes = (0..best.plan.extra.nodes).rev();
             nodes.map(|node| best.plan.with(|plan| remove_node(plan, node))).collect()
         }
-        OwnPass::Node | OwnPass::Client | OwnPass::Cut => Vec::new(),
+        OwnPass::Node | OwnPass::Client | OwnPass::Cut | OwnPass::Milder => Vec::new(),
     }
 }
 

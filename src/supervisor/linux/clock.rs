@@ -54,7 +54,7 @@ impl Snapshot {
     }
 }
 
-fn is_wall(clock: i32) -> bool {
+pub(super) fn is_wall(clock: i32) -> bool {
     use libc::{CLOCK_REALTIME, CLOCK_REALTIME_ALARM, CLOCK_REALTIME_COARSE, CLOCK_TAI};
     matches!(clock, CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI)
 }
@@ -68,6 +68,7 @@ impl Clock {
         shared.set(Word::MonotonicZero, boot.time.saturating_neg());
         let tick_max = if behaviours.clock_ticks_grow { TICK.times(10) } else { TICK };
         shared.set(Word::TickMax, tick_max.nanos());
+        shared.set(Word::ReadsPerCall, READS_MAX);
         if !behaviours.vdso_has_time_of_day {
             // The vDSO loses `gettimeofday` and `time`.
             shared.write_code(HASH_OFFSET, [1, 3, 2].map(u32::to_le_bytes).as_flattened())?;
@@ -114,7 +115,17 @@ impl Clock {
 
     pub fn tick(&self) {
         self.set(Word::Now, self.now() + TICK);
-        self.0.set(Word::ReadsLeft, READS_MAX);
+        self.0.set(Word::ReadsLeft, self.0.get(Word::ReadsPerCall));
+    }
+
+    /// Sets whether the vDSO makes a system call for each reading.
+    pub fn trap_readings(&self, is_on: bool) {
+        if is_on {
+            self.0.set(Word::ReadsPerCall, 0);
+            self.0.set(Word::ReadsLeft, 0);
+        } else {
+            self.0.set(Word::ReadsPerCall, READS_MAX);
+        }
     }
 
     pub fn read(&self, clock: i32) -> Time {

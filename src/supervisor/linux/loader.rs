@@ -118,8 +118,8 @@ fn redirect_vdso(tracee: Tracee, real: u64, vdso: u64) -> nix::Result<()> {
     words.try_for_each(|(address, word)| tracee.write_code(address, word))
 }
 
-/// Replaces the vDSO and the random bytes that Linux gives to a new program, and patches the
-/// instructions of its executable that must trap.
+/// Replaces the vDSO and the random bytes that Linux gives to a new program, moves its stack down by
+/// `stack_offset` bytes, and patches the instructions of its executable that must trap.
 ///
 /// Returns the address of the shared memory, and the addresses at which the process has the shim.
 pub(super) fn prepare_image(
@@ -127,6 +127,7 @@ pub(super) fn prepare_image(
     shared: &Shared,
     behaviours: &Behaviours,
     random: &[u8],
+    stack_offset: u64,
 ) -> nix::Result<(u64, Vec<u64>)> {
     let file = open_shared(tracee, shared)?;
     let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
@@ -156,6 +157,11 @@ pub(super) fn prepare_image(
         *value = arch::shown_auxiliary_value(*key, *value);
     }
     stack.write(tracee)?;
+    if stack_offset > 0 {
+        stack.address -= stack_offset;
+        stack.write(tracee)?;
+        Registers::of(tracee)?.with_sp(stack.address).store(tracee)?;
+    }
     tracee.write(stack.get(libc::AT_RANDOM), random)?;
     if behaviours.patches_instructions {
         let entry = stack.get(libc::AT_ENTRY);

@@ -62,6 +62,9 @@ pub(super) enum Word {
     Saved,
     /// What the monotonic clocks show at time 0, which is negative if the machine boots later.
     MonotonicZero = 13,
+    /// The value to which a system call resets `ReadsLeft`: `READS_MAX`, or 0 while the tracer
+    /// observes each reading.
+    ReadsPerCall,
     /// The array of the addresses of the futexes for which threads wait.
     Waiters = 16,
     /// The shim's log of the writes and the futex wake-ups that it has served.

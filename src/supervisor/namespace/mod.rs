@@ -25,6 +25,7 @@ use seedbed_support::small::{SmallSet, by_insertion};
 
 use crate::disk::{Disk, PowerLoss};
 use crate::identity::Identity;
+use crate::time::{SECOND, Time};
 
 /// The directory in which a machine with private files sees the host's files and its own.
 pub(crate) const TMP: &str = "/tmp";
@@ -167,6 +168,8 @@ pub(crate) struct PrivateFiles {
     pub has_changes: Cell<bool>,
     /// The paths in further overlays that the machine may have created, changed or removed.
     pub written: RefCell<BTreeSet<PathBuf>>,
+    /// The reading of the wall clock to which later times of the `workspace`'s files are clamped.
+    pub latest_time: Cell<Option<Time>>,
     /// The points of the mounts below `/tmp`, which hide both the host's files and the machine's.
     pub mounts_in_tmp: Vec<PathBuf>,
     pub inodes: RefCell<Inodes>,
@@ -274,6 +277,7 @@ impl Namespace {
             listings: RefCell::default(),
             has_changes: Cell::new(false),
             written: RefCell::default(),
+            latest_time: Cell::new(None),
             mounts_in_tmp,
             inodes,
             socket_names,
@@ -308,6 +312,14 @@ impl Namespace {
     #[must_use]
     pub fn with_separate_tmp(mut self) -> Self {
         self.has_separate_tmp = true;
+        self
+    }
+
+    /// Shows no file of the further overlays as newer than these `seconds` since 1970, unless the
+    /// machine has changed it. This needs private files.
+    #[must_use]
+    pub fn with_latest_time(self, seconds: i64) -> Self {
+        self.private.iter().for_each(|it| it.latest_time.set(Some(SECOND.times(seconds))));
         self
     }
 

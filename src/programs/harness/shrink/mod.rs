@@ -4,6 +4,7 @@
 //! candidates in parallel, but accepts and pays for them in their order. So the result does not
 //! depend on the number of threads.
 
+mod delays;
 mod delta;
 mod passes;
 mod shrinker;

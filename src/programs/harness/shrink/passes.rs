@@ -5,15 +5,13 @@
 
 use std::ops::RangeInclusive;
 
+use super::delays;
 use super::shrinker::{Shrinker, Variant};
 use crate::harness::period::Period;
 use crate::harness::preemptions::SHORT_DELAY;
 use crate::harness::size::{GAP_MIN, OwnPass};
 use crate::harness::test::{PlanOf, Test};
 use crate::harness::time::Time;
-
-/// The number of further seeds with which a candidate that has preemptions is tried.
-const SEEDS_OF_RACE: u64 = 3;
 
 /// The number of steps above which a shrunk run counts as long.
 const LONG: usize = 60;
@@ -37,7 +35,10 @@ pub fn run_all<T: Test>(shrinker: &mut Shrinker<'_, T>) {
     if is_hard && T::EFFORT.tries_further_seeds {
         remove_parts(shrinker, true);
     }
+    try_own(shrinker, OwnPass::Milder);
     simplify_preemptions(shrinker);
+    delays::move_to_clearer_points(shrinker);
+    delays::find_least_lengths(shrinker);
 }
 
 /// Tries the candidates that the kind of test proposes for `pass`, and returns whether one is
@@ -48,13 +49,10 @@ fn try_own<T: Test>(shrinker: &mut Shrinker<'_, T>, pass: OwnPass) -> bool {
     shrinker.try_changes(candidates.len(), &[], &replace).is_some()
 }
 
-/// The further seeds with which a candidate is tried, if the best plan has preemptions. Whether a
-/// preemption hits a race depends on the order of the threads, which any change of a plan shifts.
+/// The further seeds with which a candidate is tried, if the order of threads may matter.
 fn variants_of_race<T: Test>(shrinker: &Shrinker<'_, T>) -> Vec<Variant> {
-    if shrinker.best.plan.preemptions.is_empty() {
-        return Vec::new();
-    }
-    (1..=SEEDS_OF_RACE).map(|seed_offset| Variant { seed_offset, skips: None }).collect()
+    let offsets = 1..=T::further_seeds(&shrinker.best.plan);
+    offsets.map(|seed_offset| Variant { seed_offset, skips: None }).collect()
 }
 
 /// The variants of a candidate in a round that `is_thorough`. Another round has none.

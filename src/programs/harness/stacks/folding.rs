@@ -19,6 +19,9 @@ const SYSTEM_FRAMES: usize = 4;
 /// The most consecutive frames of the user that an abridged listing has.
 const DEPTH_OF_USER: usize = 20;
 
+/// The most frames of the user that a brief listing has, or else of other code.
+const BRIEF_DEPTH: usize = 4;
+
 fn is_harness(frame: &Frame) -> bool {
     frame.function.as_deref().is_some_and(|function| HARNESS.contains(&function))
 }
@@ -46,16 +49,52 @@ pub fn essential(mut frames: Vec<Frame>) -> Vec<Frame> {
     frames.pop().into_iter().chain(outer).take(STORED_MAX).collect()
 }
 
+fn line(frame: &Frame) -> String {
+    if is_harness(frame) {
+        "  in the test harness".to_owned()
+    } else {
+        format!("  {}", excerpt(&frame.to_string(), 300))
+    }
+}
+
+/// The `frames` without the closure by which `#[test]` calls a test's function.
+fn without_test_wrapper(frames: &[Frame]) -> &[Frame] {
+    let [.., test, wrapper] = frames else { return frames };
+    let wrapped = wrapper.function.as_ref().and_then(|name| name.strip_suffix("::{{closure}}"));
+    if wrapped.is_some() && wrapped == test.function.as_deref() {
+        return &frames[..frames.len() - 1];
+    }
+    frames
+}
+
+/// The indented lines of the innermost frames of the user. The frames within each function that the
+/// user's code has called are folded into one line, which names that function.
+pub fn brief_lines(frames: &[Frame]) -> Vec<String> {
+    let frames = without_test_wrapper(frames);
+    let is_own = |frame: &Frame| frame.owner == Owner::User;
+    let has_own = frames.iter().any(is_own);
+    let shown = (0..frames.len()).filter(|index| !has_own || is_own(&frames[*index]));
+    let end = shown.take(BRIEF_DEPTH).last().map_or(0, |index| index + 1);
+    let mut lines = Vec::new();
+    for group in frames[..end].chunk_by(|inner, outer| has_own && !is_own(inner) && !is_own(outer))
+    {
+        let outermost = &group[group.len() - 1];
+        lines.push(match &outermost.function {
+            Some(function) if has_own && !is_own(outermost) => {
+                format!("  … in {}", excerpt(function, 300))
+            }
+            _ => line(outermost),
+        });
+    }
+    if end < frames.len() {
+        lines.push(format!("  … {}", counted(frames.len() - end, "outer frame")));
+    }
+    lines
+}
+
 /// The indented lines of `frames`. With a `depth`, consecutive frames of a package are cut to so
 /// many inner ones, and the one that other code has called.
 pub fn lines(frames: &[Frame], depth: Option<usize>) -> Vec<String> {
-    let line = |frame: &Frame| {
-        if is_harness(frame) {
-            "  in the test harness".to_owned()
-        } else {
-            format!("  {}", excerpt(&frame.to_string(), 300))
-        }
-    };
     let Some(depth) = depth else { return frames.iter().map(line).collect() };
     let groups = Vec::from_iter(frames.chunk_by(|inner, outer| inner.owner == outer.owner));
     let mut lines = Vec::new();

@@ -37,6 +37,9 @@ fn the_frames_of_the_crate_and_of_the_user_remain_with_relative_paths() {
     ];
     assert_eq!(stacks.preemptions[0].lines(false), expected);
     assert_eq!(stacks.preemptions[0].lines(true).len(), 6);
+    let brief =
+        ["  … in moka::Cache<K>::get", "  at src/lib.rs:7, in bank::pay", "  … 3 outer frames"];
+    assert_eq!(stacks.preemptions[0].brief_lines(), brief);
     assert_eq!(stacks.advice(), None);
     assert!(!serde_json::to_string(&stacks).unwrap().contains("users"));
 }

@@ -10,7 +10,6 @@ use nix::libc::*;
 use zerocopy::FromZeros;
 
 use super::Kernel;
-use super::process::Image;
 use super::thread::{Action, Id, Syscall};
 use crate::linux::abi::Rlimit;
 use crate::linux::injection::with_thread;
@@ -27,13 +26,16 @@ impl Kernel {
         let thread = &self.tasks.threads[&thread];
         let sizes = ProcFile::read(thread.tracee.0, "statm").into_text();
         let pages: u64 = sizes.split(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0);
-        (pages * page_size()).saturating_sub(self.tasks.processes[&thread.process].image.reserved)
+        let image = &self.tasks.processes[&thread.process].image;
+        (pages * page_size()).saturating_sub(image.hidden_bytes())
     }
 
     /// Does the work of a `prlimit64` on `RLIMIT_AS`, for the thread `id` or for the caller if that
     /// is 0. `new` and `old` are the addresses of the limits, or null.
     fn limit_address_space(&mut self, call: &Syscall, id: Id, [new, old]: [u64; 2]) -> Result<()> {
-        let Image { shared, reserved, .. } = self.process(call.process)?.image;
+        let image = &self.process(call.process)?.image;
+        let shared = image.shared;
+        let reserved = image.hidden_bytes();
         let real = if id == 0 { 0 } else { self.thread(id)?.tracee.0.as_raw() };
         let shifted = |address: u64, shift: fn(u64, u64) -> u64| {
             let Rlimit { cur, max } = call.tracee.read_value(address)?;
@@ -54,7 +56,9 @@ impl Kernel {
 
     pub(super) fn prlimit(&mut self, call: &mut Syscall) -> Result<Action> {
         let [id, resource, new, old, ..] = call.arguments();
-        if self.process(call.process)?.image.reserved == 0 || resource as i32 != RLIMIT_AS as i32 {
+        if self.process(call.process)?.image.hidden_bytes() == 0
+            || resource as i32 != RLIMIT_AS as i32
+        {
             return self.with_real_id(call);
         }
         self.limit_address_space(call, id as Id, [new, old])?;

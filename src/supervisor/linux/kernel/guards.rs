@@ -26,7 +26,7 @@ fn low_memory() -> Option<i32> {
     LOW_MAPPING.map(|flag| flag | MAP_ANONYMOUS)
 }
 
-/// The guarded calls for a program of this thread, which `is_moved` to fixed addresses or not.
+/// The guarded calls for a program of this thread, which `is_moved` to other addresses or not.
 pub(super) fn trapped(is_moved: bool) -> Trapped {
     let options = OPTIONS.map(|option| argument_is(0, option).seccomp_rule());
     let mut all: Trapped = by_insertion([

@@ -6,7 +6,7 @@ use zerocopy::FromZeros;
 
 use super::Kernel;
 use super::thread::{Action, Id, Syscall, Thread};
-use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timex, Timezone, Tms};
+use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timex, Tms};
 use crate::linux::arch::libc;
 use crate::linux::arch::{Patch, Source, Trap};
 use crate::linux::patches;
@@ -19,24 +19,6 @@ pub(super) const MEMORY: u64 = 4 << 30;
 const RANDOM_BYTES_MAX: u64 = 1 << 25;
 
 impl Kernel {
-    pub(super) fn read_clock(&mut self, call: &mut Syscall) -> Result<Action> {
-        let wall = self.clock.read(libc::CLOCK_REALTIME);
-        match (call.number(), call.arguments()) {
-            (libc::SYS_time, [address, ..]) => {
-                call.tracee.write_value(address, &(wall / SECOND))?;
-                return Ok(Action::Polled(wall / SECOND));
-            }
-            (libc::SYS_gettimeofday, [address, zone, ..]) => {
-                call.tracee.write_time(address, wall, MICROSECOND)?;
-                call.tracee.write_value(zone, &Timezone { minutes_west: 0, dst_time: 0 })?;
-            }
-            (_, [clock, address, ..]) => {
-                call.tracee.write_time(address, self.clock.read(clock as i32), NANOSECOND)?;
-            }
-        }
-        Ok(Action::Polled(0))
-    }
-
     pub(super) fn clock_getres(&mut self, call: &mut Syscall) -> Result<Action> {
         call.tracee.write_time(call.arguments()[1], NANOSECOND, NANOSECOND)?;
         Ok(Action::Return(0))
@@ -58,7 +40,7 @@ impl Kernel {
                 self.clock.tick();
                 self.clock.read(libc::CLOCK_MONOTONIC).unsigned_nanos()
             }
-            Source::Random => self.entropy().next_u64(),
+            Source::Random => self.entropy(size_of::<u64>()).next_u64(),
             Source::Fixed => 0,
         };
         trap.complete(value).store(tracee).map(|()| true)

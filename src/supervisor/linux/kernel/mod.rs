@@ -1,12 +1,13 @@
 //! The part of Linux that is emulated for one program.
 //!
 //! This file has the state. `scheduler` picks threads, `run_loop` and `stops` run them, and
-//! `preemptions` carries out the pending preemptions. `tasks` has all threads and processes, and
+//! `preemptions` and `delays` carry out the pending ones. `tasks` has all threads and processes, and
 //! `thread`, `process` and `descriptors` have the state of each one. `fast_calls` directs the shim.
 //! `syscalls` has the table of all system calls, `points` finds those at which faults can strike,
 //! and `guards` keeps the program within the tracer's reach. `reads` records the inputs of a run,
 //! and `zygote` clones its start. The other modules handle one family of calls each.
 
+mod address_offsets;
 mod address_space;
 mod attribute_requests;
 mod breakpoint_stops;
@@ -14,6 +15,8 @@ mod buffers;
 mod busy_loops;
 mod changes;
 mod chroot;
+mod clock_readings;
+mod delays;
 mod denials;
 mod descriptors;
 mod disk;
@@ -50,6 +53,7 @@ mod splice;
 mod stops;
 mod syscalls;
 mod tasks;
+mod test_threads;
 mod thread;
 mod timers;
 mod user_ids;
@@ -87,7 +91,9 @@ use crate::point::Point;
 use crate::time::Time;
 use crate::usage::Usage;
 use crate::{Failure, Launch, Output, Switch};
+use address_offsets::AddressOffsets;
 use busy_loops::LoopHeads;
+use clock_readings::ClockReadings;
 use denials::Denials;
 use files::Streams;
 use jitter::Jitter;
@@ -162,6 +168,9 @@ pub(super) struct Kernel {
     nice: i32,
     shared: Rc<Shared>,
     clock: Clock,
+    readings: ClockReadings,
+    /// How far the seed moves addresses, if it does.
+    address_offsets: Option<AddressOffsets>,
     shim: Shim,
     streams: Streams,
     /// The threads and processes. Its indexes keep a switch cheap among thousands of threads.
@@ -298,7 +307,8 @@ impl Kernel {
         if inputs.is_some() {
             loader::install_marked_traps(tracee, syscalls::recorded::WATCHED.clone())?;
         }
-        let trapped = [syscalls::trapped(&behaviours, &devices), guards::trapped(reserved > 0)];
+        let is_moved = reserved > 0 || devices.test.is_some_and(|test| test.varies_addresses);
+        let trapped = [syscalls::trapped(&behaviours, &devices), guards::trapped(is_moved)];
         loader::install_traps(tracee, trapped, &behaviours)?;
         let mut kernel = Self::new(launch, devices, children, Streams::of(child)?)?;
         let root = kernel.tasks.root;
@@ -320,11 +330,17 @@ impl Kernel {
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
         let shared = Rc::new(Shared::new()?);
         let behaviours = Behaviours::of(launch.rules);
+        let test = devices.test.unwrap_or_default();
+        let mut scheduler = Scheduler::new(behaviours, entropy.next_u64());
+        scheduler.preferred = test.harness_goes_first.then_some(root);
+        scheduler.switch_odds = test.switch_odds;
         let kernel = Self {
             children,
             sockets: devices.interface.clone().map(Sockets::new).transpose()?,
             jitter: if devices.has_jitter { Some(Jitter::new(launch.seed)) } else { None },
             clock: Clock::new(Rc::clone(&shared), &behaviours, devices.boot)?,
+            readings: ClockReadings::default(),
+            address_offsets: test.varies_addresses.then(|| AddressOffsets::draw(launch.seed)),
             devices,
             directory: launch.folder.canonicalize()?,
             behaviours,
@@ -338,7 +354,7 @@ impl Kernel {
             signal_files: Vec::new(),
             process_files: Vec::new(),
             arrivals: Arrivals::default(),
-            scheduler: Scheduler::new(behaviours, entropy.next_u64()),
+            scheduler,
             entropy,
             step: CurrentStep::default(),
             may_end_process: false,
@@ -455,8 +471,9 @@ impl Kernel {
         let tracee = Tracee(self.process(process)?.real);
         let mut random = [0; 16];
         self.entropy.fill_bytes(&mut random);
+        let stack_offset = self.address_offsets.map_or(0, |offsets| offsets.stack);
         let (shared, shims) =
-            loader::prepare_image(tracee, &self.shared, &self.behaviours, &random)
+            loader::prepare_image(tracee, &self.shared, &self.behaviours, &random, stack_offset)
                 .of_tracer("mapping the virtual clock")?;
         self.process(process)?.set_image(Image { shared, shims, reserved, ..Image::default() });
         self.devices.namespace.iter().for_each(|namespace| namespace.note_executable(tracee));
@@ -465,16 +482,17 @@ impl Kernel {
         Ok(())
     }
 
-    /// The generator from which the running thread takes random bytes.
-    fn entropy(&mut self) -> &mut ChaCha8Rng {
-        let thread = Some(self.tasks.number_of(self.current));
-        self.usage.newest_random_thread = self.usage.newest_random_thread.max(thread);
+    /// The generator from which the running thread is about to take `length` random bytes.
+    fn entropy(&mut self, length: usize) -> &mut ChaCha8Rng {
+        if !self.is_harness_thread(self.current) {
+            self.usage.random_bytes += length as u64;
+        }
         &mut self.entropy
     }
 
     fn random_bytes(&mut self, length: usize) -> Vec<u8> {
         let mut bytes = vec![0; length];
-        self.entropy().fill_bytes(&mut bytes);
+        self.entropy(length).fill_bytes(&mut bytes);
         bytes
     }
 

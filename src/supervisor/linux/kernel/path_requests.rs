@@ -1,14 +1,16 @@
-//! Decodes the calls that create, truncate, rename or remove a file by its path.
+//! Decodes the calls that describe, create, truncate, rename or remove a file by its path.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::ffi::OsStr;
-use std::fs;
+use std::fs::{self, File};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
 
 use super::thread::Syscall;
+use crate::disk::path_of;
 use crate::linux::arch::libc::*;
 use crate::linux::tracee::Tracee;
 use crate::linux::tracer_error::TracerResult;
@@ -29,6 +31,14 @@ pub(super) enum Access {
     Change,
     /// The call may remove or move the file, or a directory with all that is in it.
     Remove,
+}
+
+impl Access {
+    /// Whether this access may change what the host has at `path`.
+    pub fn may_change(self, path: &Path) -> bool {
+        // Programs create a folder without looking whether it exists.
+        self == Access::Remove || self == Access::Change && !path.is_dir()
+    }
 }
 
 /// Reads the symbolic link `name` in what is `/proc/self` to `tracee`.
@@ -124,4 +134,24 @@ pub(super) fn real_file(path: &Path) -> Option<PathBuf> {
     } else {
         path.canonicalize().ok()
     }
+}
+
+/// The real path of the file that a call such as `stat` or `statfs` asks about.
+pub(super) fn described_file(call: &Syscall) -> Option<PathBuf> {
+    let [first, second, third, fourth, ..] = call.arguments();
+    let (named, flags) = match call.number() {
+        SYS_fstat | SYS_fstatfs => ((first, 0), 0),
+        SYS_newfstatat => ((first, second), fourth as i32),
+        SYS_statx => ((first, second), third as i32),
+        SYS_lstat => ((WORKING_DIRECTORY, first), AT_SYMLINK_NOFOLLOW),
+        _ => ((WORKING_DIRECTORY, first), 0),
+    };
+    if named.1 == 0 || call.tracee.read_path(named.1).ok()?.is_empty() {
+        return fs::read_link(call.tracee.descriptor_path(named.0 as i32)).ok();
+    }
+    let no_follow = if flags & AT_SYMLINK_NOFOLLOW == 0 { 0 } else { O_NOFOLLOW };
+    let mut options = File::options();
+    options.read(true).custom_flags(O_PATH | no_follow);
+    let file = options.open(path(call, named).ok()?).ok()?;
+    fs::read_link(path_of(&file)).ok()
 }

@@ -2,7 +2,7 @@
 
 use crate::linux::behaviours::Behaviours;
 use crate::linux::callers::Callers;
-use crate::{Preemption, Site, SiteKind};
+use crate::{DelayPoint, Preemption, Site, SiteKind};
 
 /// The most pending preemptions without `has_unlimited_preemptions`.
 const PENDING_MAX: usize = 8;
@@ -18,6 +18,7 @@ const EARLIER_MISSES_MAX: u32 = 16;
 pub(super) enum Occasion {
     Write,
     FutexWait,
+    Delay(DelayPoint),
     /// The thread executes the instruction at `address`. If it `is_resumed` there, this pass has
     /// been counted already.
     Instruction {
@@ -40,6 +41,9 @@ struct Pending {
 
 impl Pending {
     fn awaits(&self, occasion: Occasion) -> bool {
+        if let Some(own) = self.preemption.delay_point {
+            return matches!(occasion, Occasion::Delay(point) if point == own);
+        }
         match (occasion, &self.preemption.site) {
             (Occasion::Write, None) => !self.preemption.is_spurious_wake_up,
             (Occasion::FutexWait, None) => self.preemption.is_spurious_wake_up,

@@ -64,6 +64,8 @@ pub(super) struct Image {
     pub shared: u64,
     /// The bytes of address space that the tracer has reserved, for the sake of fixed addresses.
     pub reserved: u64,
+    /// The bytes of a further reservation, by which the seed has moved the later mappings.
+    pub gap: u64,
     /// Whether the process would be undumpable without the tracer.
     pub seems_undumpable: bool,
     /// The handler that the program has installed for `SIGSEGV`.
@@ -115,12 +117,18 @@ impl Process {
 }
 
 impl Image {
+    /// The bytes of address space that the tracer has mapped, and that the program must not notice.
+    pub fn hidden_bytes(&self) -> u64 {
+        self.reserved + self.gap
+    }
+
     /// The image of a child that `fork` creates.
     pub fn forked(&self) -> Image {
-        let Image { shared, reserved, seems_undumpable, segv_handler, .. } = *self;
+        let Image { shared, reserved, gap, seems_undumpable, segv_handler, .. } = *self;
         Image {
             shared,
             reserved,
+            gap,
             seems_undumpable,
             segv_handler,
             shims: self.shims.clone(),

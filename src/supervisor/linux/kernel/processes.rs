@@ -18,13 +18,14 @@ use super::process::SignalInfo;
 use super::tasks::{INIT, Zombie};
 use super::thread::{Action, Event, Id, Ids, Position, Syscall, Thread};
 use super::timers::TimerId;
-use crate::Failure;
 use crate::core_files::Moment;
 use crate::linux::abi::{Rusage, SiginfoHead};
 use crate::linux::arch::libc;
 use crate::linux::arch::{Registers, reorder_clone_arguments};
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, loader, source_coverage, sys};
+use crate::time::Time;
+use crate::{DelayPoint, Failure};
 
 /// The most threads that all processes of a program have together.
 const THREADS_MAX: usize = 4096;
@@ -77,6 +78,7 @@ impl Kernel {
         let id = self.tasks.last_id;
         let mut thread = Thread::new(tracee, call.process);
         thread.apparent_ids = self.thread(call.thread)?.apparent_ids;
+        thread.test = self.test_of_child(call.thread, id);
         if !has(libc::CLONE_THREAD) {
             self.children.shared_state.processes().insert(tracee.0);
             let parent = self.process(call.process)?;
@@ -102,6 +104,13 @@ impl Kernel {
             call.tracee.write_int(parent_tid, fd)?;
         }
         self.thread(call.thread)?.held_by = if has(libc::CLONE_VFORK) { Some(id) } else { None };
+        if let Some(length) = self.due_delay(call.thread, DelayPoint::Start) {
+            if has(libc::CLONE_VFORK) {
+                self.thread(id)?.delay_after_exec = length;
+            } else {
+                self.delay(id, length)?;
+            }
+        }
         self.pending.note_new_code();
         Ok(Action::Executed(id.into()))
     }
@@ -127,8 +136,14 @@ impl Kernel {
         let tracee = Tracee(self.process(process)?.real);
         let ids = self.tasks.threads.get(&process).and_then(|thread| thread.apparent_ids);
         let apparent_ids = ids.map(|both| both.map(|ids| Ids { saved: ids.effective, ..ids }));
+        let old = self.tasks.threads.get(&process);
+        let test = old.and_then(|thread| thread.test);
+        let delay = old.map_or(Time::ZERO, |thread| thread.delay_after_exec);
         self.tasks.forget_threads(process);
-        self.tasks.threads.insert(process, Thread { apparent_ids, ..Thread::new(tracee, process) });
+        self.tasks
+            .threads
+            .insert(process, Thread { apparent_ids, test, ..Thread::new(tracee, process) });
+        self.delay(process, delay)?;
         self.timers.retain(|(owner, id), _| *owner != process || !matches!(id, TimerId::Posix(_)));
         self.process(process)?.descriptors.forget(&(0..=u32::MAX));
         self.releases += 1;
@@ -251,6 +266,7 @@ impl Kernel {
 
     pub(super) fn set_tid_address(&mut self, call: &mut Syscall) -> Result<Action> {
         self.thread(call.thread)?.exit_futex = call.arguments()[0];
+        self.move_later_mappings(call)?;
         Ok(Action::Return(call.thread.into()))
     }
 

@@ -123,6 +123,9 @@ impl Kernel {
     fn run_thread(&mut self, id: Id) -> Result<()> {
         self.end_computation();
         self.current = id;
+        if self.delays_end_of_wait(id)? {
+            return Ok(());
+        }
         let cpu = self.step.cpu;
         let thread = self.thread(id)?;
         thread.placement.move_to(thread.tracee.0, cpu);
@@ -147,8 +150,10 @@ impl Kernel {
         while goes_on
             && let Some(call) = self.run_to_call(id)?
             && self.failure.is_none()
+            && !self.delays_call(&call)?
             && !self.preempts_call(&call)?
             && !self.lags_before(&call)?
+            && !self.switches_before(&call)?
         {
             self.patch_if_frequent(&call);
             self.count_call(&call);
@@ -157,6 +162,16 @@ impl Kernel {
             }
         }
         Ok(())
+    }
+
+    /// Ends the time slice before `call` is handled, if the scheduler draws that. Returns whether it
+    /// does.
+    fn switches_before(&mut self, call: &Syscall) -> Result<bool> {
+        if self.tasks.threads.len() == 1 || !self.scheduler.draws_switch() {
+            return Ok(false);
+        }
+        self.thread(call.thread)?.unhandled = Some(*call);
+        Ok(true)
     }
 
     /// Handles the system call `call`, and returns whether its thread keeps running.
@@ -248,6 +263,7 @@ impl Kernel {
         thread.may_have_signal |= wait.mask != 0;
         call.deadline = Some(wait.deadline);
         thread.waiting = Some((call, wait));
+        thread.has_begun_wait = true;
         Ok(())
     }
 }

@@ -90,6 +90,11 @@ pub(super) struct Scheduler {
     brief_waits: u32,
     /// When the program last got input, or wrote to stdout or to a socket.
     last_activity: Time,
+    /// The thread that is chosen whenever it is ready, unless the last time slice was used up or
+    /// has ended with a poll.
+    pub preferred: Option<Id>,
+    /// If this is set, a time slice ends before one in so many system calls.
+    pub switch_odds: Option<u32>,
 }
 
 /// Gives the normal priority to all `threads` that have another `priority`.
@@ -105,7 +110,15 @@ impl Scheduler {
     pub fn new(behaviours: Behaviours, seed: u64) -> Self {
         let random = ChaCha8Rng::seed_from_u64(seed);
         let slice = TimeSlice::default();
-        Self { behaviours, random, slice, brief_waits: 0, last_activity: Time::ZERO }
+        Self {
+            behaviours,
+            random,
+            slice,
+            brief_waits: 0,
+            last_activity: Time::ZERO,
+            preferred: None,
+            switch_odds: None,
+        }
     }
 
     pub fn begin_step(&mut self, threads: &mut Threads) {
@@ -125,6 +138,9 @@ impl Scheduler {
                 if let Ok(position) = ready.binary_search(id) {
                     ready.remove(position);
                 }
+            }
+            if let Some(preferred) = self.preferred.filter(|id| ready.contains(id)) {
+                return preferred;
             }
         }
         match ready[..] {
@@ -165,6 +181,11 @@ impl Scheduler {
         } else {
             is_alone || !self.random.next_u32().is_multiple_of(PREEMPTION_ODDS)
         }
+    }
+
+    /// Whether the running thread's time slice ends before its next system call.
+    pub fn draws_switch(&mut self) -> bool {
+        self.switch_odds.is_some_and(|odds| self.random.next_u32().is_multiple_of(odds))
     }
 
     /// Counts an iteration of a busy loop, in which `thread` is at the time `now`.

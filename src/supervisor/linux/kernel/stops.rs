@@ -54,6 +54,7 @@ impl Kernel {
         // The watchdog's interruptions differ from run to run, so one fast-path budget spans them.
         let process = self.thread(id)?.process;
         self.allow_fast_calls(id);
+        self.update_trap_of_readings();
         let marks = self.streams.capture.mark_count();
         let call = self.run_through_stops(id);
         self.complete_fast_calls(id, process);
@@ -63,7 +64,7 @@ impl Kernel {
 
     fn run_through_stops(&mut self, id: Id) -> Result<Option<Syscall>> {
         let mut since_syscall = SinceSyscall::default();
-        let mut next = Next::Resume(0);
+        let mut next = self.step_to_next_reading(id)?.map_or(Next::Resume(0), Next::Stopped);
         loop {
             next = match next {
                 Next::Resume(0) if self.busy_loops.is_probing() => match self.probe_for_loop(id)? {

@@ -25,6 +25,8 @@ pub(super) type Id = i32;
 pub(super) struct Thread {
     pub tracee: Tracee,
     pub process: Id,
+    /// The number of the thread that a test's harness has started, and from which this one descends.
+    pub test: Option<u32>,
     /// The system call in which the thread waits, and what it waits for.
     pub waiting: Option<(Syscall, Wait)>,
     /// The child of the thread's `vfork`, which suspends the thread until the child has called
@@ -35,6 +37,13 @@ pub(super) struct Thread {
     /// Whether a signal may be pending that ends the thread's wait or spin.
     pub may_have_signal: bool,
     pub priority: Priority,
+    /// The end of the thread's last delay.
+    pub delayed_until: Time,
+    /// The delay that the child of a `vfork` gets after its `exec`. Before that, its parent would
+    /// be delayed too.
+    pub delay_after_exec: Time,
+    /// Whether the thread has begun a wait since it last ran.
+    pub has_begun_wait: bool,
     /// The system call before which the thread was preempted or stopped, to be handled when it
     /// resumes.
     pub unhandled: Option<Syscall>,
@@ -84,11 +93,15 @@ impl Thread {
         Self {
             tracee,
             process,
+            test: None,
             waiting: None,
             held_by: None,
             exit_futex: 0,
             may_have_signal: false,
             priority: Priority::Normal,
+            delayed_until: Time::ZERO,
+            delay_after_exec: Time::ZERO,
+            has_begun_wait: false,
             unhandled: None,
             spin: None,
             number_in_coverage: None,
@@ -119,11 +132,15 @@ impl Thread {
             Priority::Preempted { until } => until > now,
             priority => priority == Priority::OverCpuLimit,
         };
-        is_preempted || self.held_by.is_some() || self.polling.paused_until > now
+        let is_paused = self.polling.paused_until > now || self.delayed_until > now;
+        is_preempted || self.held_by.is_some() || is_paused
     }
 
     /// The time at which the thread gets ready by itself, if there is one.
     pub fn wake(&self, clock: &Clock) -> Option<Time> {
+        if self.delayed_until > clock.now() {
+            return Some(self.delayed_until);
+        }
         let paused_until = self.polling.paused_until;
         match (&self.waiting, self.priority) {
             (Some((_, wait)), _) => Some(clock.due(wait.deadline)?.max(paused_until)),

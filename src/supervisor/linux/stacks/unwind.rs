@@ -1,6 +1,7 @@
 //! Walks a stack by call frame information, or else by frame pointers.
 
 use gimli::{CfaRule, Register, RegisterRule, UnwindTableRow};
+use nix::libc;
 
 use super::call_frames::Rule;
 use super::snapshot::Snapshot;
@@ -95,13 +96,18 @@ pub fn addresses(snapshot: &Snapshot, rule_at: &dyn Fn(u64) -> Option<Rule>) -> 
         let is_trampoline =
             frames::SIGNALS_RETURN_TO_VDSO && snapshot.is_in_vdso_of_kernel(address);
         let is_of_file = snapshot.position_in_file(address).is_some();
+        // glibc's `clone` has no call frame information at its system call.
+        let is_in_clone = addresses.len() == 1
+            && snapshot.registers.is_some_and(|it| it.call() == libc::SYS_clone);
         next = match rule_at(address).or(is_trampoline.then_some(Rule::SignalFrame)) {
             Some(Rule::Row(row)) => by_row(snapshot, own, &row),
             Some(Rule::SignalFrame) => {
                 is_in_call = false;
                 by_signal_frame(snapshot, own)
             }
-            None if is_of_file && frames::link(&own).is_some() => of_stub(snapshot, own),
+            None if is_of_file && (frames::link(&own).is_some() || is_in_clone) => {
+                of_stub(snapshot, own)
+            }
             None => by_frame_pointer(snapshot, own),
         };
     }

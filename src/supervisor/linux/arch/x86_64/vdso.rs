@@ -30,6 +30,7 @@ std::arch::global_asm!(
     WALL_ZERO = const Word::WallZero.offset(),
     MONOTONIC_ZERO = const Word::MonotonicZero.offset(),
     READS_LEFT = const Word::ReadsLeft.offset(),
+    READS_PER_CALL = const Word::ReadsPerCall.offset(),
     TICK_MAX = const Word::TickMax.offset(),
     IDLE = const Word::Idle.offset(),
     CALLS_LEFT = const Word::CallsLeft.offset(),

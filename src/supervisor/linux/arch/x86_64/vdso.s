@@ -243,7 +243,8 @@ seedbed_supervisor_vdso:
 .Lreturn:
     dec qword ptr [rip + .Lwords + {CALLS_LEFT}]
     add qword ptr [rip + .Lwords + {NOW}], {TICK}
-    mov qword ptr [rip + .Lwords + {READS_LEFT}], {READS_MAX}
+    mov rcx, [rip + .Lwords + {READS_PER_CALL}]
+    mov [rip + .Lwords + {READS_LEFT}], rcx
     add r11, 2
     jmp r11
 

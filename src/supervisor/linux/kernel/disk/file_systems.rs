@@ -3,19 +3,18 @@
 //! The private files of a machine are all on one file system of the host. So the tracer itself
 //! refuses the calls that cross this border, and shows another device for `/tmp`.
 
-use std::fs::{self, File};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
 
 use super::paths::link_source;
-use crate::disk::{FileSystem, path_of};
+use crate::disk::FileSystem;
 use crate::linux::arch::libc::*;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{
-    Named, Request, WORKING_DIRECTORY, path, real_path, request,
+    Named, Request, described_file, path, real_path, request,
 };
 use crate::linux::kernel::thread::Syscall;
 use crate::namespace::TMP;
@@ -40,26 +39,6 @@ impl FileSystem {
             FileSystem::Tmp => 5,
         }
     }
-}
-
-/// The real path of the file that a call such as `stat` or `statfs` asks about.
-fn described_file(call: &Syscall) -> Option<PathBuf> {
-    let [first, second, third, fourth, ..] = call.arguments();
-    let (named, flags) = match call.number() {
-        SYS_fstat | SYS_fstatfs => ((first, 0), 0),
-        SYS_newfstatat => ((first, second), fourth as i32),
-        SYS_statx => ((first, second), third as i32),
-        SYS_lstat => ((WORKING_DIRECTORY, first), AT_SYMLINK_NOFOLLOW),
-        _ => ((WORKING_DIRECTORY, first), 0),
-    };
-    if named.1 == 0 || call.tracee.read_path(named.1).ok()?.is_empty() {
-        return fs::read_link(call.tracee.descriptor_path(named.0 as i32)).ok();
-    }
-    let no_follow = if flags & AT_SYMLINK_NOFOLLOW == 0 { 0 } else { O_NOFOLLOW };
-    let mut options = File::options();
-    options.read(true).custom_flags(O_PATH | no_follow);
-    let file = options.open(path(call, named).ok()?).ok()?;
-    fs::read_link(path_of(&file)).ok()
 }
 
 /// The real paths of the two files that `call` needs on one file system. `None` if the call has no

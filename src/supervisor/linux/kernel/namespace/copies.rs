@@ -332,7 +332,9 @@ impl PrivateFiles {
         let mut inodes = self.inodes.borrow_mut();
         // The original needs its number now, so that the copy inherits it.
         inodes.number(Identity::of(metadata));
-        inodes.inherit(copy, Identity::of(metadata), times_of_host_file(metadata.mode(), modified));
+        let times =
+            self.clamped(times_of_host_file(metadata.mode(), modified), &|| Some(shown.to_owned()));
+        inodes.inherit(copy, Identity::of(metadata), times);
         if is_foreign {
             let (user, group, mode) = (metadata.uid(), metadata.gid(), metadata.mode());
             inodes.set_ownership(copy, Ownership { user, group, mode });

@@ -23,6 +23,7 @@ use crate::linux::kernel::changes::open_flags;
 use crate::linux::kernel::path_requests::{Access, LINKS_MAX};
 use crate::linux::kernel::thread::Syscall;
 use crate::namespace::PrivateFiles;
+use crate::resources::Resource;
 
 fn errno_of(error: io::Error) -> Errno {
     Errno::try_from(error).unwrap_or(Errno::ENOENT)
@@ -227,6 +228,9 @@ impl Kernel {
             && self.namespace().readable(shown).symlink_metadata().is_ok();
         let access = if is_read { Access::Read } else { access };
         private.note_access(shown, access);
+        if self.devices.resources.is_some() && !shown.starts_with("/dev/null") {
+            self.note_use(call.thread, Resource::File(shown.to_owned()), access.may_change(shown));
+        }
         let real = private.prepare(shown, Purpose::of(call, access))?;
         Ok(real.or_else(|| self.namespace().resolve(shown)).unwrap_or(shown.to_owned()))
     }

@@ -1,7 +1,8 @@
 //! The calls that read and set the metadata of files, on a machine with private files.
 //!
 //! Linux runs each call, and then all that differs between runs is replaced. A regular file of the
-//! host keeps its time of modification, because caches such as Python's compare it.
+//! host keeps its time of modification, because caches such as Python's compare it. Only the
+//! workspace of a test has its times clamped, so that its files are not from the future.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::os::unix::fs::MetadataExt;
@@ -16,10 +17,10 @@ use crate::linux::abi::{Statfs, Statx, Timespec};
 use crate::linux::arch::libc::*;
 use crate::linux::arch::{LinkCount, Stat};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::path_requests::{WORKING_DIRECTORY, path};
+use crate::linux::kernel::path_requests::{WORKING_DIRECTORY, described_file, path};
 use crate::linux::kernel::thread::{Action, Syscall};
 use crate::linux::tracee::checked;
-use crate::namespace::{Ownership, Times};
+use crate::namespace::{Ownership, PrivateFiles, Times};
 use crate::time::{MICROSECOND, NANOSECOND, SECOND, Time};
 
 /// The device `/dev/pts/0`, which glibc takes for a terminal without asking it.
@@ -50,6 +51,23 @@ pub(super) fn times_of_host_file(mode: u32, modified: Timespec) -> Times {
     if mode & S_IFMT == S_IFREG { Times::all(time_of(modified, NANOSECOND)) } else { Times::OLD }
 }
 
+impl PrivateFiles {
+    /// The `times` of a file of the host, clamped to the latest time if its `path` is in the
+    /// workspace. Python's sources keep their times, or else each run would compile them again.
+    pub(super) fn clamped(&self, times: Times, path: &dyn Fn() -> Option<PathBuf>) -> Times {
+        let is_clamped = |path: PathBuf| {
+            self.workspace.iter().any(|folder| path.starts_with(folder))
+                && path.extension().is_none_or(|extension| extension != "py")
+        };
+        match self.latest_time.get() {
+            Some(latest) if times.modified > latest && path().is_some_and(is_clamped) => {
+                Times::all(latest)
+            }
+            _ => times,
+        }
+    }
+}
+
 /// The fields of a file's status that a machine does not see as they are.
 struct Status {
     number: u64,
@@ -75,14 +93,24 @@ impl Kernel {
         self.private_files()?.inodes.borrow().ownership(file)
     }
 
-    fn times_of(&self, file: Identity, mode: u32, modified: Timespec) -> Times {
+    /// The times of `file`, which Linux has at `path` with this `mode` and time of modification.
+    fn times_of(
+        &self,
+        file: Identity,
+        path: &dyn Fn() -> Option<PathBuf>,
+        mode: u32,
+        modified: Timespec,
+    ) -> Times {
         self.inputs.iter().for_each(|inputs| inputs.note_status(file));
-        let known = self.private_files().and_then(|private| private.inodes.borrow().times(file));
-        known.unwrap_or_else(|| times_of_host_file(mode, modified))
+        let of_host = times_of_host_file(mode, modified);
+        let Some(private) = self.private_files() else { return of_host };
+        let known = private.inodes.borrow().times(file);
+        known.unwrap_or_else(|| private.clamped(of_host, path))
     }
 
     fn status(
         &self,
+        call: &Syscall,
         file: Identity,
         mode: u32,
         [links, size]: [u64; 2],
@@ -99,7 +127,7 @@ impl Kernel {
             number: self.inode_number(file),
             links,
             size,
-            times: self.times_of(file, mode, mtime),
+            times: self.times_of(file, &|| described_file(call), mode, mtime),
         }
     }
 
@@ -118,8 +146,13 @@ impl Kernel {
         checked(call.execute(call.number(), &[])?)?;
         let real: Stat = call.tracee.read_value(address)?;
         let file = Identity(real.dev, real.ino);
-        let status =
-            self.status(file, real.mode, [LinkCount::into(real.nlink), real.size], real.mtime);
+        let status = self.status(
+            call,
+            file,
+            real.mode,
+            [LinkCount::into(real.nlink), real.size],
+            real.mtime,
+        );
         let [major, minor] = self.described_file_system(call).device();
         let mut shown = Stat {
             dev: makedev(major.into(), minor.into()),
@@ -150,7 +183,7 @@ impl Kernel {
         let real: Statx = call.tracee.read_value(address)?;
         let file = Identity(makedev(real.dev[0].into(), real.dev[1].into()), real.ino);
         let sizes = [real.nlink.into(), real.size];
-        let status = self.status(file, real.mode.into(), sizes, real.mtime);
+        let status = self.status(call, file, real.mode.into(), sizes, real.mtime);
         let file_system = self.described_file_system(call);
         let mut shown = Statx {
             mask: real.mask | STATX_BTIME,
@@ -213,7 +246,7 @@ impl Kernel {
         };
         let (file, now) = (Identity::of(&before), self.clock.read(CLOCK_REALTIME));
         let modified = Timespec { seconds: before.mtime(), fraction: before.mtime_nsec() };
-        let old = self.times_of(file, before.mode(), modified);
+        let old = self.times_of(file, &|| None, before.mode(), modified);
         let [accessed, modified] = match call.number() {
             _ if address == 0 => [now; 2],
             SYS_utime => call.tracee.read_value::<[i64; 2]>(address)?.map(|it| SECOND.times(it)),

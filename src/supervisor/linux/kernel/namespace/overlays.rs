@@ -99,9 +99,7 @@ impl PrivateFiles {
 
     /// Notes that the program makes this `access` to the path `shown`.
     pub(super) fn note_access(&self, shown: &Path, access: Access) {
-        // Programs create a folder without looking whether it exists.
-        let is_write = access == Access::Remove || access == Access::Change && !shown.is_dir();
-        if self.follows_links && is_write && self.is_overlaid(shown) {
+        if self.follows_links && access.may_change(shown) && self.is_overlaid(shown) {
             self.written.borrow_mut().insert(shown.to_owned());
         }
     }

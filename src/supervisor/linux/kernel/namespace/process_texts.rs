@@ -130,7 +130,8 @@ fn mappings(kernel: &mut Kernel, thread: Id, details: &str) -> String {
         format!("{fields:<width$}{}\n{details}", kernel.shown_path(path).display())
     };
     let Thread { tracee, process, .. } = kernel.tasks.threads[&thread];
-    let reserved = kernel.tasks.processes[&process].image.reserved;
-    let is_own = |it: &Region| it.addresses.end - it.addresses.start != reserved;
+    let image = &kernel.tasks.processes[&process].image;
+    let hidden = [image.reserved, image.gap];
+    let is_own = |it: &Region| !hidden.contains(&(it.addresses.end - it.addresses.start));
     regions(tracee).into_iter().filter(is_own).map(line).collect()
 }

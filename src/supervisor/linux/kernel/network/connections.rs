@@ -15,6 +15,7 @@ use crate::linux::kernel::thread::{Action, Event, Position, Syscall};
 use crate::linux::tracee::{ProcFile, Tracee, checked};
 use crate::linux::tracer_error::TracerResult;
 use crate::network::{Error, Family, Options};
+use crate::resources::Resource;
 
 impl Kernel {
     pub(super) fn create_socket(&mut self, call: &Syscall) -> Result<Action> {
@@ -63,6 +64,9 @@ impl Kernel {
             }
             family => {
                 let name = addresses::read(call.tracee, family, address, length)?;
+                if name.port() != 0 {
+                    self.note_use(call.thread, Resource::Port(name.port()), true);
+                }
                 self.stack().bind(socket.id, name)?;
             }
         }
@@ -119,6 +123,7 @@ impl Kernel {
             Family::Netlink { .. } => return Ok(Action::Return(0)),
             family => addresses::read(call.tracee, family, address, length)?,
         };
+        self.note_use(call.thread, Resource::Port(peer.port()), false);
         self.refuse_broadcast(socket, peer)?;
         if self.needs_new_proxy(socket) {
             return self.renew_proxy(call, socket);

@@ -112,7 +112,8 @@ pub struct Zygote {
 
 impl Zygote {
     fn of(kernel: &Kernel, inputs: &Inputs, next_call: &Syscall) -> io::Result<Self> {
-        let Devices { disk, observer, has_jitter, outside, .. } = &kernel.devices;
+        let Devices { disk, observer, has_jitter, outside, test, .. } = &kernel.devices;
+        require(test.is_none())?;
         require(outside.as_ref().is_none_or(|outside| outside.watched_reads().is_empty()))?;
         require(
             disk.is_none() && observer.is_none() && !has_jitter && kernel.step.coverage.is_none(),

@@ -1,9 +1,10 @@
-//! The date that the wall clocks of a cluster show when a run begins.
+//! The date that the wall clocks of simulated machines show when a run begins.
 
 use std::fmt::{self, Display};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use toml::value::{Datetime, Offset, Value};
+use serde::{Deserialize, Serialize};
+use toml::value::{Datetime, Offset};
 
 /// The date of the supervisor's clock, in seconds since 1970.
 const DEFAULT: u64 = 1_700_000_000;
@@ -34,23 +35,35 @@ fn seconds_of(text: &str) -> Option<u64> {
 }
 
 /// A time in UTC, in seconds since 1970.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
 pub struct Date(u64);
 
 impl Date {
-    /// The date that the key `date` has, or else the default.
-    pub fn of(key: Option<&Value>) -> Result<Date, String> {
-        let text = match key {
-            None => return Ok(Date(DEFAULT)),
-            Some(Value::Datetime(date)) => date.to_string(),
-            Some(other) => super::file::plain(other),
-        };
-        seconds_of(&text).filter(|seconds| *seconds < END).map(Date).ok_or_else(|| {
+    /// Reads a date. The error completes a sentence that begins with the name of the setting.
+    pub fn parse(text: &str) -> Result<Date, String> {
+        seconds_of(text).filter(|seconds| *seconds < END).map(Date).ok_or_else(|| {
             format!(
-                "`date` must be like 2030-01-31 or 2030-01-31T12:00:00Z, and from 1970 to 2099, \
-                 but is {text}"
+                "must be like 2030-01-31 or 2030-01-31T12:00:00Z, and from 1970 to 2099, but is \
+                 {text}"
             )
         })
+    }
+
+    pub fn is_default(&self) -> bool {
+        self.0 == DEFAULT
+    }
+
+    /// The seconds since 1970.
+    pub fn seconds(self) -> u64 {
+        self.0
+    }
+
+    /// The beginning of the next year, in seconds since 1970.
+    pub fn next_new_year(self) -> u64 {
+        let later = (0..).zip(days()).skip_while(|(number, _)| number * DAY <= self.0);
+        let mut first_days = later.filter(|(_, (_, month, day))| (*month, *day) == (1, 1));
+        first_days.next().map_or(END, |(number, _)| number * DAY)
     }
 
     /// The nanoseconds by which this date is ahead of the supervisor's clock.
@@ -59,7 +72,27 @@ impl Date {
     }
 }
 
-/// A time that is out of range gives a date that [`Date::of`] refuses.
+impl Default for Date {
+    fn default() -> Date {
+        Date(DEFAULT)
+    }
+}
+
+impl From<Date> for String {
+    fn from(date: Date) -> String {
+        date.to_string()
+    }
+}
+
+impl TryFrom<String> for Date {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Date, String> {
+        Date::parse(&text).map_err(|reason| format!("the date {reason}"))
+    }
+}
+
+/// A time that is out of range gives a date that [`Date::parse`] refuses.
 impl From<SystemTime> for Date {
     fn from(time: SystemTime) -> Date {
         Date(time.duration_since(UNIX_EPOCH).map_or(END, |since| since.as_secs().min(END)))
@@ -93,7 +126,18 @@ mod tests {
             assert_eq!(seconds_of(&Date(seconds).to_string()), Some(seconds));
         }
         for text in ["1969-12-31", "2100-01-01", "2027-02-29", "12:00:00", "today"] {
-            assert!(Date::of(Some(&text.into())).is_err(), "{text}");
+            assert!(Date::parse(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_next_year_begins_after_the_date() {
+        for (date, new_year) in [
+            ("2023-11-14T22:13:20Z", "2024-01-01"),
+            ("2024-01-01", "2025-01-01"),
+            ("2099-12-31", "2100-01-01"),
+        ] {
+            assert_eq!(Some(Date::parse(date).unwrap().next_new_year()), seconds_of(new_year));
         }
     }
 }

@@ -1,0 +1,87 @@
+//! Which tests of a binary run together, and what a report says about those that clash.
+
+use seedbed_programs::harness::text::excerpt;
+use seedbed_supervisor::local::Resource;
+use seedbed_support::interrupt::interrupted;
+use seedbed_support::plural::counted;
+
+use crate::case::{Case, Id};
+use crate::kind::Trace;
+use crate::options::Options;
+use crate::paths::for_user;
+use crate::simulation::{Simulation, plan};
+
+/// The most system calls of a test that runs with others. Each call takes simulated time, so a long
+/// test would slow the others down far more than on a machine with several processors.
+const TEST_CALLS_MAX: u64 = 10_000;
+/// All tests together may make one part in `CALLS_PART` of the system calls that a run may make.
+const CALLS_PART: u64 = 4;
+/// The most tests, files or ports that a line names.
+const NAMED_MAX: usize = 8;
+
+/// Whether the test of `simulation` passes by itself, and is short enough to run with others.
+pub fn is_fit(simulation: &Simulation) -> bool {
+    let passing = simulation.passing();
+    passing.is_some_and(|run| run.usage.calls <= TEST_CALLS_MAX && !run.lacks_evidence)
+}
+
+/// The tests of the `group` that are to run together. Each must pass by itself now, when native runs
+/// may have left files. `is_unfit` tells which are known not to.
+pub fn members(group: &Case, is_unfit: &dyn Fn(&Id) -> bool, options: &Options) -> Vec<String> {
+    let mut calls_left = options.limits.max_calls / CALLS_PART;
+    let mut takes_part = |name: &String| {
+        let id = Id { name: Some(name.clone()), ..Id::of_binary(group.id.binary.clone()) };
+        if is_unfit(&id) || interrupted() {
+            return false;
+        }
+        let alone = group.narrowed(vec![name.clone()]);
+        let simulation = Simulation::new(&alone, options.limits, options.variation());
+        let calls = simulation.ok().filter(is_fit).map(|it| it.baseline.run.usage.calls);
+        let rest = calls.and_then(|calls| calls_left.checked_sub(calls));
+        calls_left = rest.unwrap_or(calls_left);
+        rest.is_some()
+    };
+    group.group.tests.iter().filter(|name| takes_part(name)).cloned().collect()
+}
+
+/// The first few of the `words`, as a list in a sentence.
+fn listed(mut words: Vec<String>) -> String {
+    if words.len() > NAMED_MAX {
+        let rest = words.split_off(NAMED_MAX - 1);
+        words.push(counted(rest.len(), "other"));
+    }
+    match words.split_last() {
+        Some((last, others @ [_, ..])) => format!("{} and {last}", others.join(", ")),
+        _ => words.concat(),
+    }
+}
+
+/// A file or a port in words.
+fn in_words(resource: &Resource) -> String {
+    match resource {
+        Resource::File(path) => format!("the file {}", for_user(path).display()),
+        Resource::Port(port) => format!("port {port}"),
+    }
+}
+
+/// The lines that name the tests of a `failure`, and what they share. A single test has none.
+pub fn lines(failure: &Trace) -> Vec<String> {
+    let Some(sharing) = failure.plan.extra.sharing else { return Vec::new() };
+    let tests = plan::tests_of(&failure.plan);
+    let names = listed(tests.iter().map(|name| format!("`{}`", excerpt(name, 200))).collect());
+    let mut lines = vec![match (tests.len(), sharing.threads) {
+        (1, _) => format!("{names} fails even by itself, though under none of its own seeds"),
+        (_, 1) => format!("{names} clash if they run in this order in one process"),
+        _ => format!("{names} clash if they run in one process"),
+    }];
+    if !failure.run.shared.is_empty() {
+        lines.push(format!(
+            "they share {}",
+            listed(failure.run.shared.iter().map(in_words).collect())
+        ));
+    } else if tests.len() > 1 {
+        let guess = "they share no file or port, so look for a static or an environment variable";
+        lines.push(guess.to_owned());
+    }
+    lines
+}
