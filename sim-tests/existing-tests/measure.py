@@ -24,6 +24,7 @@ CARGO_HOME = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo"))
 CRATE_OPTIONS = ["--seeds=0..100", "--for=2s"]
 COMMAND_OPTIONS = ["--seeds=0..10"]
 FLAKY_SECONDS = 60
+TOGETHER = "[tests together]"
 # The least share of the tests that pass natively which must pass here, or fail by a real bug.
 SHARE_MIN = 0.95
 # Each crate is built and run as by its authors, without the settings of seedbed's own build.
@@ -148,7 +149,8 @@ class Scratch:
         program: str = "cargo-seedbed",
         timeout: float | None = None,
     ) -> tuple[list[Test], float]:
-        """Returns the results of `cargo seedbed` with these `words`, and its CPU seconds."""
+        """Returns the results of `cargo seedbed` with these `words`, and its CPU seconds. The
+        results of tests together come last, with the name `TOGETHER`."""
         begin = cpu_seconds()
         command = [program, words[0], "--json", *words[1:]]
         ended = subprocess.run(
@@ -157,7 +159,9 @@ class Scratch:
         if ended.returncode not in (0, 1, 3):
             sys.exit(f"{command} fails in {folder}:\n{ended.stderr}")
         (self.folder / f"{name}.json").write_text(ended.stdout)
-        return json.loads(ended.stdout)["tests"], cpu_seconds() - begin
+        report = json.loads(ended.stdout)
+        together = [{**group, "name": TOGETHER} for group in report.get("together", [])]
+        return report["tests"] + together, cpu_seconds() - begin
 
 
 @contextmanager
@@ -201,16 +205,19 @@ class Measurement:
 
     def crates(self, crates: list[Crate]) -> None:
         columns = ["fail natively", "pass", "real bugs", "no verdict", "unexplained", "seeds"]
-        table("crate", *columns, "CPU s")
+        table("crate", *columns, "binaries together", "CPU s")
         total: Counter[str] = Counter()
         for crate in crates:
             options = [] if crate.found_by_default else CRATE_OPTIONS
             words = ["test", crate.targets, *crate.arguments, *options]
             tests, seconds = self.scratch.run(self.scratch.build(crate), crate.name, words)
             self.require_finds(crate, tests)
-            counts = Counter(self.column_of(crate, test) for test in tests)
+            judged = [(test["name"], self.column_of(crate, test)) for test in tests]
+            counts = Counter(column for name, column in judged if name != TOGETHER)
+            groups = Counter(column for name, column in judged if name == TOGETHER)
+            together = ", ".join(f"{count} {column}" for column, count in groups.items())
             counts["seeds"] = sum(test["seeds"] for test in tests)
-            row(crate.title(), *(counts[column] for column in columns), round(seconds))
+            row(crate.title(), *(counts[column] for column in columns), together, round(seconds))
             total += counts
             if counts["pass"] == 0:
                 self.errors.append(f"no test of {crate.name} passes")
