@@ -4,7 +4,7 @@
 //! test then gets as many seeds as can pay, by what seed 0 and a short native loop have shown.
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use seedbed_programs::harness::options::{DEFAULT_SEEDS, Options};
@@ -81,32 +81,48 @@ impl Claim {
 
 /// The time of a suite, and the claims of the tests that have not ended.
 pub struct Budget {
-    end: Instant,
     jobs: usize,
-    claims: AtomicUsize,
+    rest: Mutex<Rest>,
+}
+
+/// What is left of a budget.
+struct Rest {
+    end: Instant,
+    /// The sum of the claims.
+    parts: usize,
 }
 
 impl Budget {
     /// Starts the time of so many `tests`, which run on so many `jobs`.
     pub fn start(tests: usize, jobs: usize) -> Budget {
         let time = SUITE_TIME.max(CORE_TIME_PER_TEST.mul_f64(tests as f64 / jobs as f64));
-        Budget { end: Instant::now() + time, jobs, claims: AtomicUsize::new(0) }
+        Budget { jobs, rest: Mutex::new(Rest { end: Instant::now() + time, parts: 0 }) }
+    }
+
+    fn rest(&self) -> MutexGuard<'_, Rest> {
+        self.rest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn add(&self, Claim(parts): Claim) {
-        self.claims.fetch_add(parts, Relaxed);
+        self.rest().parts += parts;
     }
 
     /// Ends a claim. The time that it has not used goes to the later tests.
     pub fn release(&self, Claim(parts): Claim) {
-        self.claims.fetch_sub(parts, Relaxed);
+        self.rest().parts -= parts;
+    }
+
+    /// Gives back the `time` that one job has spent on a failure, which must not cost the later
+    /// tests their seeds.
+    pub fn refund(&self, time: Duration) {
+        self.rest().end += time.div_f64(self.jobs as f64);
     }
 
     /// The time of a test that begins now.
     pub fn share(&self, Claim(parts): Claim) -> Duration {
-        let rest = self.end.saturating_duration_since(Instant::now());
-        let part = (parts.max(1) * self.jobs) as f64 / self.claims.load(Relaxed).max(1) as f64;
-        rest.mul_f64(part.min(1.0)).min(TEST_TIME)
+        let rest = self.rest();
+        let part = (parts.max(1) * self.jobs) as f64 / rest.parts.max(1) as f64;
+        rest.end.saturating_duration_since(Instant::now()).mul_f64(part.min(1.0)).min(TEST_TIME)
     }
 }
 

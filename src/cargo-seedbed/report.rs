@@ -216,8 +216,8 @@ impl<'a> Report<'a> {
         lines.iter().map(|line| excerpt(line, COLUMNS_MAX)).chain(commands).collect()
     }
 
-    /// Has the lines on a test printed. If an earlier test has failed for the same cause, they refer
-    /// to that one.
+    /// Has the lines on a test printed. If an earlier test has failed for the same cause, they
+    /// refer to that one.
     pub fn print(&self, outcome: &Outcome, print: fn(&[String])) {
         let mut causes = self.causes.lock().unwrap_or_else(PoisonError::into_inner);
         let mut details = self.details(outcome);
@@ -259,7 +259,8 @@ impl<'a> Report<'a> {
         json!({
             "binary": id.binary, "name": id.name, "verdict": status,
             "seeds": tally.seeds(), "failed_seeds": tally.failures, "replayed_traces": replays,
-            "preemptions": tally.preemptions, "delays": tally.delays, "native": native, "failure": failure,
+            "preemptions": tally.preemptions, "delays": tally.delays, "native": native,
+            "failure": failure,
             "cause": cause, "outside_writes": written, "notes": notes,
             "seconds": outcome.time.as_secs_f64(), "report": self.details(outcome),
             "seconds_to_failure": outcome.time_to_failure.map(|time| time.as_secs_f64()),

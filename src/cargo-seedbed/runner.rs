@@ -84,8 +84,8 @@ struct Runner<'a> {
 }
 
 impl Runner<'_> {
-    /// Does the `work` of each index in `order`, on all cores. Returns the results by their indices.
-    /// After an interrupt, some are missing.
+    /// Does the `work` of each index in `order`, on all cores. Returns the results by their
+    /// indices. After an interrupt, some are missing.
     fn on_all_cores<T: Send>(
         &self,
         order: &[usize],
@@ -116,6 +116,16 @@ impl Runner<'_> {
         }
     }
 
+    /// Examines the `candidate` of a `job`, with the share of the time that its `claim` gives it.
+    fn examine(&self, candidate: &Candidate, job: &Job, claim: Claim, pace: &Pace) -> Outcome {
+        let share = self.budget.share(claim);
+        let outcome = candidate.examine(&job.traces, share, self.options, pace);
+        if outcome.status != Status::Passed {
+            self.budget.refund(outcome.time.saturating_sub(share));
+        }
+        outcome
+    }
+
     /// Examines single tests. Also returns those that are unfit to run with others.
     fn examine_tests(&self, tests: &[Job]) -> (Vec<Outcome>, BTreeSet<Id>) {
         let mut order = Vec::from_iter(0..tests.len());
@@ -139,8 +149,7 @@ impl Runner<'_> {
         let candidates = Mutex::new(candidates);
         let outcomes = self.on_all_cores(&order, &|index, pace| {
             let candidate = candidates.lock().expect("no thread panics with it")[index].take()?;
-            let share = self.budget.share(claims[index]);
-            let outcome = candidate.examine(&tests[index].traces, share, self.options, pace);
+            let outcome = self.examine(&candidate, &tests[index], claims[index], pace);
             self.budget.release(claims[index]);
             self.print(&outcome, pace);
             Some(outcome)
@@ -168,9 +177,8 @@ impl Runner<'_> {
             members = plan::tests_of(&job.traces.first()?.saved.trace.plan);
         }
         let left_out = job.case.group.tests.len().saturating_sub(members.len());
-        let share = self.budget.share(Claim::of_group(&job.case));
         let candidate = Candidate::new(&job.case.narrowed(members), self.options);
-        let mut outcome = candidate.examine(&job.traces, share, self.options, pace);
+        let mut outcome = self.examine(&candidate, job, Claim::of_group(&job.case), pace);
         if left_out > 0 && outcome.status == Status::Passed && self.options.replay.is_none() {
             let tests = counted(left_out, "test");
             outcome.notes.push(format!("left out, as too long or not passing alone: {tests}"));

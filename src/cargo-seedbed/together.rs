@@ -25,8 +25,8 @@ pub fn is_fit(simulation: &Simulation) -> bool {
     passing.is_some_and(|run| run.usage.calls <= TEST_CALLS_MAX && !run.lacks_evidence)
 }
 
-/// The tests of the `group` that are to run together. Each must pass by itself now, when native runs
-/// may have left files. `is_unfit` tells which are known not to.
+/// The tests of the `group` that are to run together. Each must pass by itself now, when native
+/// runs may have left files. `is_unfit` tells which are known not to.
 pub fn members(group: &Case, is_unfit: &dyn Fn(&Id) -> bool, options: &Options) -> Vec<String> {
     let mut calls_left = options.limits.max_calls / CALLS_PART;
     let mut takes_part = |name: &String| {

@@ -24,8 +24,8 @@ struct Use {
     is_changed: bool,
 }
 
-/// A record of the resources that the tests of a program use. Each thread that the harness starts is
-/// a test, together with all threads and processes that descend from it.
+/// A record of the resources that the tests of a program use. Each thread that the harness starts
+/// is a test, together with all threads and processes that descend from it.
 #[derive(Clone, Default)]
 pub struct Resources(Rc<RefCell<BTreeMap<Resource, Use>>>);
 

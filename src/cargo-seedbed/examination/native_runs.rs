@@ -119,8 +119,8 @@ impl Examination<'_> {
         self.search_natively(time / NATIVE_PART, FIRST_RUNS_MAX)
     }
 
-    /// Goes on with the loop of a test whose seeds have passed. A plain loop finds some races sooner
-    /// than seeds do.
+    /// Goes on with the loop of a test whose seeds have passed. A plain loop finds some races
+    /// sooner than seeds do.
     pub(super) fn search_after_seeds(&mut self) -> Result<(), String> {
         self.search_natively(self.begin.elapsed() / NATIVE_PART, u32::MAX)
     }

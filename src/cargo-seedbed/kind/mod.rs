@@ -40,8 +40,8 @@ const START_WORK: u64 = 500;
 /// The most preemptions that a replay must reach. Few bugs need more, and most preemptions of a run
 /// that is not shrunk don't matter.
 const NEEDED_PREEMPTIONS_MAX: usize = 3;
-/// The further seeds with which shrinking tries a smaller group of tests. Their order is random, and
-/// changes with each test that is left out.
+/// The further seeds with which shrinking tries a smaller group of tests. Their order is random,
+/// and changes with each test that is left out.
 const SEEDS_OF_CLASH: u64 = 9;
 
 pub type Trace = test::Trace<Test>;

@@ -41,8 +41,10 @@ fn place_on(line: &str) -> Option<&str> {
 fn brief_backtrace(frames: &[&[String]]) -> Vec<String> {
     let own_line = |frame: &[String]| {
         let place = place_on(frame.get(1)?)?;
-        let is_foreign = FOREIGN_PATHS.iter().any(|part| place.contains(part));
-        Some(format!("  {place}, in {}", function_on(&frame[0])?)).filter(|_| !is_foreign)
+        if FOREIGN_PATHS.iter().any(|part| place.contains(part)) {
+            return None;
+        }
+        Some(format!("  {place}, in {}", function_on(&frame[0])?))
     };
     let lines = Vec::from_iter(frames.iter().map(|frame| own_line(frame)));
     let groups = lines.chunk_by(|inner, outer| inner.is_none() && outer.is_none());

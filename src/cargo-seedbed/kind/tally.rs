@@ -33,8 +33,8 @@ pub struct Subject {
 pub struct Tally {
     pub passes: u64,
     pub failures: u64,
-    /// The passes and the failures of the seeds without a delay, a long preemption or a fault of the
-    /// clock. Only these seeds are like a native run on an idle machine.
+    /// The passes and the failures of the seeds without a delay, a long preemption or a fault of
+    /// the clock. Only these seeds are like a native run on an idle machine.
     pub plain_passes: u64,
     plain_failures: u64,
     /// When the first failure was found.

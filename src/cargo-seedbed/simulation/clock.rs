@@ -33,7 +33,8 @@ impl Unit {
 pub enum ClockFault {
     /// A `unit` ends just after this `reading` of the wall clock.
     Boundary { unit: Unit, reading: u32 },
-    /// The reading after this one of any clock has the same value, if little work lies between them.
+    /// The reading after this one of any clock has the same value, if little work lies between
+    /// them.
     Repetition { reading: u32 },
 }
 

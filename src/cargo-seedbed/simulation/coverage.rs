@@ -21,12 +21,12 @@ const STAGE_CALLS: u64 = 50_000;
 /// that before their test begins.
 const COVERED_CALLS_MAX: u64 = 50_000;
 /// Tests together get each stage after `GROUP_SEEDS_FACTOR` times as many seeds as a single test,
-/// since fewer of their seeds use it.
+/// since their coverage costs more.
 const GROUP_SEEDS_FACTOR: u64 = 3;
 /// The time in which the runs of a stage usually reach its limit on stops.
 const STAGE_TIME: Duration = Duration::from_secs(2);
 /// How many times as long as seed 0 the first stage of tests together usually takes.
-const FIRST_STAGE_FACTOR: u32 = 40;
+const FIRST_STAGE_FACTOR: u32 = 15;
 
 impl Simulation {
     /// What the coverage runs up to `stage` have found. The first call makes these runs.

@@ -30,7 +30,7 @@ impl Simulation {
     /// Whether `seed` preempts threads, if it is known that the test `has_threads`.
     pub fn preempts(&self, seed: u64, has_threads: bool) -> bool {
         if self.case.id.is_together {
-            !self.is_sequential() && seed >= FIRST_PREEMPTED_GROUP_SEED && seed.is_multiple_of(2)
+            !self.is_sequential() && seed >= FIRST_PREEMPTED_GROUP_SEED
         } else {
             has_threads
         }

@@ -45,7 +45,8 @@ pub trait Test: Sized + Sync {
     type Statistics: Default + AddAssign + Send + Serialize + DeserializeOwned;
 
     const EFFORT: Effort;
-    /// Whether shrinking finds the least length of each long preemption, and not only of each delay.
+    /// Whether shrinking finds the least length of each long preemption, and not only of each
+    /// delay.
     const BISECTS_PREEMPTIONS: bool = false;
     /// Why a test is incomplete if two runs of one seed differ.
     const NONDETERMINISTIC: &str = "a seed is nondeterministic";
@@ -117,8 +118,8 @@ pub trait Test: Sized + Sync {
         summary.totals.ending.is_none() && !is_late
     }
 
-    /// The expected time of the coverage runs with which `_seed` would begin, and of enough seeds to
-    /// make them pay. The seeds end before this one if they have less time left.
+    /// The expected time of the coverage runs with which `_seed` would begin, and of enough seeds
+    /// to make them pay. The seeds end before this one if they have less time left.
     fn time_to_begin(&self, _: &Self::Programs, _seed: u64) -> Duration {
         Duration::ZERO
     }
@@ -179,7 +180,8 @@ pub trait Test: Sized + Sync {
     }
 
     /// The number of further seeds with which a smaller candidate for `plan` is tried. Whether a
-    /// preemption hits a race depends on the order of the threads, which any change of a plan shifts.
+    /// preemption hits a race depends on the order of the threads, which any change of a plan
+    /// shifts.
     fn further_seeds(plan: &PlanOf<Self>) -> u64 {
         if plan.preemptions.is_empty() { 0 } else { SEEDS_OF_RACE }
     }

@@ -118,8 +118,8 @@ fn redirect_vdso(tracee: Tracee, real: u64, vdso: u64) -> nix::Result<()> {
     words.try_for_each(|(address, word)| tracee.write_code(address, word))
 }
 
-/// Replaces the vDSO and the random bytes that Linux gives to a new program, moves its stack down by
-/// `stack_offset` bytes, and patches the instructions of its executable that must trap.
+/// Replaces the vDSO and the random bytes that Linux gives to a new program, moves its stack down
+/// by `stack_offset` bytes, and patches the instructions of its executable that must trap.
 ///
 /// Returns the address of the shared memory, and the addresses at which the process has the shim.
 pub(super) fn prepare_image(

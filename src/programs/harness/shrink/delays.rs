@@ -10,8 +10,8 @@ use crate::harness::test::{PlanOf, Test};
 /// The number of first events of each kind to which a delay may move.
 const EVENTS_TRIED: usize = 4;
 
-/// Moves each delay to a kind of event that explains more, if one has the same effect. A slow system
-/// call after a sleep usually stands for a sleep that ends late.
+/// Moves each delay to a kind of event that explains more, if one has the same effect. A slow
+/// system call after a sleep usually stands for a sleep that ends late.
 pub fn move_to_clearer_points<T: Test>(shrinker: &mut Shrinker<'_, T>) {
     for index in 0..shrinker.best.plan.preemptions.len() {
         let planned = shrinker.best.plan.preemptions.get(index);

@@ -45,7 +45,8 @@ impl AddressOffsets {
 
 impl Kernel {
     /// Moves the heap and the later mappings of the process that makes `call`, unless they have
-    /// been moved. They stay if the host limits the address space, since the gaps would use that up.
+    /// been moved. They stay if the host limits the address space, since the gaps would use that
+    /// up.
     pub(super) fn move_later_mappings(&mut self, call: &Syscall) -> Result<()> {
         let Some(offsets) = self.address_offsets else { return Ok(()) };
         let image = &mut self.process(call.process)?.image;

@@ -1,11 +1,11 @@
 //! The part of Linux that is emulated for one program.
 //!
 //! This file has the state. `scheduler` picks threads, `run_loop` and `stops` run them, and
-//! `preemptions` and `delays` carry out the pending ones. `tasks` has all threads and processes, and
-//! `thread`, `process` and `descriptors` have the state of each one. `fast_calls` directs the shim.
-//! `syscalls` has the table of all system calls, `points` finds those at which faults can strike,
-//! and `guards` keeps the program within the tracer's reach. `reads` records the inputs of a run,
-//! and `zygote` clones its start. The other modules handle one family of calls each.
+//! `preemptions` and `delays` carry out the pending ones. `tasks` has all threads and processes,
+//! and `thread`, `process` and `descriptors` have the state of each one. `fast_calls` directs the
+//! shim. `syscalls` has the table of all system calls, `points` finds those at which faults can
+//! strike, and `guards` keeps the program within the tracer's reach. `reads` records the inputs of
+//! a run, and `zygote` clones its start. The other modules handle one family of calls each.
 
 mod address_offsets;
 mod address_space;

@@ -164,8 +164,8 @@ impl Kernel {
         Ok(())
     }
 
-    /// Ends the time slice before `call` is handled, if the scheduler draws that. Returns whether it
-    /// does.
+    /// Ends the time slice before `call` is handled, if the scheduler draws that. Returns whether
+    /// it does.
     fn switches_before(&mut self, call: &Syscall) -> Result<bool> {
         if self.tasks.threads.len() == 1 || !self.scheduler.draws_switch() {
             return Ok(false);

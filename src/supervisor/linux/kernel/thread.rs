@@ -25,7 +25,8 @@ pub(super) type Id = i32;
 pub(super) struct Thread {
     pub tracee: Tracee,
     pub process: Id,
-    /// The number of the thread that a test's harness has started, and from which this one descends.
+    /// The number of the thread that a test's harness has started, and from which this one
+    /// descends.
     pub test: Option<u32>,
     /// The system call in which the thread waits, and what it waits for.
     pub waiting: Option<(Syscall, Wait)>,
