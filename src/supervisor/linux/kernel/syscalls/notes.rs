@@ -146,8 +146,8 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
     ]),
     ("Passed to Linux, and deterministic", &[
         (Note::Memory,
-            "The call changes only the program's own mappings, whose addresses are not \
-             randomised. No power loss undoes what it does to a mapped file. Huge pages, `ENOMEM` \
+            "The call changes only the program's own mappings, whose addresses Linux does not \
+             randomise. No power loss undoes what it does to a mapped file. Huge pages, `ENOMEM` \
              and `MADV_FREE` depend on the host's free memory."),
         (Note::OwnState,
             "The call reads or changes only the state of its own thread or process, or returns a \
