@@ -110,8 +110,8 @@ impl Default for Variation {
 }
 
 fn parse_max_delay(text: &str) -> Result<Time, String> {
-    let time = parse_duration(text)?.as_micros() as Time;
-    if MAX_DELAYS.contains(&time) { Ok(time) } else { Err("it must be from 1ms to 10s".to_owned()) }
+    let time = parse_duration(text).ok().map(|duration| duration.as_micros() as Time);
+    time.filter(|it| MAX_DELAYS.contains(it)).ok_or("it must be from 1ms to 10s".to_owned())
 }
 
 fn parse_date(text: &str) -> Result<Date, String> {

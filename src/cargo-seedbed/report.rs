@@ -1,6 +1,6 @@
 //! The results as text, as JSON and as JUnit XML.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use seedbed_support::plural::counted;
 use serde_json::{Value, json};
 
 use crate::case::{Id, TOGETHER};
-use crate::examination::symptom::Symptom;
+use crate::examination::symptom::{Cause, Symptom};
 use crate::kind::{self, COLUMNS_MAX};
 use crate::options::{CommandLine, Options};
 use crate::outcome::{Failure, Outcome, Status};
@@ -113,7 +113,7 @@ pub struct Report<'a> {
     pub options: &'a Options,
     line: &'a CommandLine,
     /// The first test that was printed with each status and cause.
-    causes: Mutex<BTreeMap<(Status, BTreeSet<String>), Id>>,
+    causes: Mutex<BTreeMap<(Status, Cause), Id>>,
 }
 
 impl<'a> Report<'a> {

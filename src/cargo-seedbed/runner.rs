@@ -10,7 +10,6 @@ use std::thread;
 
 use seedbed_programs::harness::observer::Observer;
 use seedbed_support::interrupt::interrupted;
-use seedbed_support::plural::counted;
 use seedbed_support::progress::Progress;
 
 use crate::budget::{self, Budget, Claim, Demand};
@@ -81,6 +80,8 @@ struct Runner<'a> {
     report: &'a Report<'a>,
     options: &'a Options,
     budget: Budget,
+    /// The notes on tests that have not run together.
+    notes: Mutex<BTreeSet<String>>,
 }
 
 impl Runner<'_> {
@@ -172,28 +173,31 @@ impl Runner<'_> {
         let mut members = Vec::new();
         if self.options.replay.is_none() {
             members = together::members(&job.case, &|id| unfit.contains(id), self.options);
+            let mut notes = self.notes.lock().expect("no thread panics with it");
+            notes.extend(together::note_on_left_out(&job.case, &members));
         }
         if members.len() < 2 {
             members = plan::tests_of(&job.traces.first()?.saved.trace.plan);
         }
-        let left_out = job.case.group.tests.len().saturating_sub(members.len());
         let candidate = Candidate::new(&job.case.narrowed(members), self.options);
         let mut outcome = self.examine(&candidate, job, Claim::of_group(&job.case), pace);
-        if left_out > 0 && outcome.status == Status::Passed && self.options.replay.is_none() {
-            let tests = counted(left_out, "test");
-            outcome.notes.push(format!("left out, as too long or not passing alone: {tests}"));
+        if matches!(outcome.status, Status::Vacuous | Status::NotSimulated) && job.traces.is_empty()
+        {
+            let advice = "each of its tests passes alone, and `--no-together` keeps them apart";
+            outcome.notes.push(advice.to_owned());
         }
         Some(outcome)
     }
 }
 
-/// Examines all `jobs`. The outcomes of single tests come first, in the order of their jobs.
-pub fn examine_all(jobs: Vec<Job>, report: &Report<'_>) -> Vec<Outcome> {
+/// Examines all `jobs`. The outcomes of single tests come first, in the order of their jobs. The
+/// suite's `notes` learn what was left out.
+pub fn examine_all(jobs: Vec<Job>, report: &Report<'_>, notes: &mut Vec<String>) -> Vec<Outcome> {
     let options = report.options;
     let (groups, tests): (Vec<_>, Vec<_>) = jobs.into_iter().partition(|it| it.case.id.is_together);
     let budget = Budget::start(tests.len(), options.shared.jobs.count());
     groups.iter().for_each(|job| budget.add(Claim::of_group(&job.case)));
-    let runner = Runner { report, options, budget };
+    let runner = Runner { report, options, budget, notes: Mutex::default() };
     let (mut outcomes, unfit) = runner.examine_tests(&tests);
     let of_groups = runner.on_all_cores(&Vec::from_iter(0..groups.len()), &|index, pace| {
         let outcome = runner.examine_group(&groups[index], &unfit, pace);
@@ -201,6 +205,7 @@ pub fn examine_all(jobs: Vec<Job>, report: &Report<'_>) -> Vec<Outcome> {
         outcome.inspect(|outcome| runner.print(outcome, pace))
     });
     outcomes.extend(of_groups.into_iter().flatten());
+    notes.extend(runner.notes.into_inner().expect("no thread panics with it"));
     // The tests together are part of the verdict, even if their turn has not come.
     if interrupted() && outcomes.iter().all(|outcome| outcome.status == Status::Passed) {
         outcomes.extend(groups.first().map(|job| Outcome::new(job.case.id.clone())));

@@ -12,12 +12,12 @@ use seedbed_support::plural::counted;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::case::{Harness, Id, Suite};
-use crate::console;
 use crate::options::{CommandLine, Options};
 use crate::outcome::{Outcome, Status};
 use crate::report::{self, Report};
 use crate::runner::{self, Job};
 use crate::traces::{self, Kept};
+use crate::{console, together};
 
 /// Lets Ctrl-C, SIGTERM and SIGHUP end all runs, after which the results so far are reported.
 pub fn watch_signals() {
@@ -51,6 +51,12 @@ impl Suite {
         for mut kept in traces::regressions(&self.regressions)? {
             let id = &kept.saved.test.id;
             let owner = self.owner(id);
+            if let Some(index) = owner
+                && let Some(reason) = together::obstacle(&self.cases[index], &kept.saved.trace.plan)
+            {
+                self.notes.push(format!("{} is not replayed: {reason}", kept.path.display()));
+                continue;
+            }
             let owner_id = owner.map(|index| &self.cases[index].id);
             if owner_id != Some(id) {
                 // The filter may have left out the trace's own test, so no assignment is advised.
@@ -155,7 +161,7 @@ impl Suite {
             }
             console::print(&[report::heading("Starting", Status::Passed, &tests)]);
         }
-        let outcomes = runner::examine_all(jobs, &report);
+        let outcomes = runner::examine_all(jobs, &report, &mut self.notes);
         let is_omitted = |it: &&Outcome| it.native.omission.is_some() && !it.status.is_failure();
         let omitted = outcomes.iter().filter(|it| !it.id.is_together).filter(is_omitted).count();
         if omitted > 0 {

@@ -1,6 +1,7 @@
 //! Which tests of a binary run together, and what a report says about those that clash.
 
 use seedbed_programs::harness::text::excerpt;
+use seedbed_programs::harness::time::{SECOND, Time};
 use seedbed_supervisor::local::Resource;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::plural::counted;
@@ -9,11 +10,14 @@ use crate::case::{Case, Id};
 use crate::kind::Trace;
 use crate::options::Options;
 use crate::paths::for_user;
-use crate::simulation::{Simulation, plan};
+use crate::simulation::Simulation;
+use crate::simulation::plan::{self, Plan};
 
 /// The most system calls of a test that runs with others. Each call takes simulated time, so a long
 /// test would slow the others down far more than on a machine with several processors.
 const TEST_CALLS_MAX: u64 = 10_000;
+/// The most simulated time of such a test. A thread that another test has left may poll meanwhile.
+const TEST_TIME_MAX: Time = 60 * SECOND;
 /// All tests together may make one part in `CALLS_PART` of the system calls that a run may make.
 const CALLS_PART: u64 = 4;
 /// The most tests, files or ports that a line names.
@@ -22,7 +26,9 @@ const NAMED_MAX: usize = 8;
 /// Whether the test of `simulation` passes by itself, and is short enough to run with others.
 pub fn is_fit(simulation: &Simulation) -> bool {
     let passing = simulation.passing();
-    passing.is_some_and(|run| run.usage.calls <= TEST_CALLS_MAX && !run.lacks_evidence)
+    passing.is_some_and(|run| {
+        run.usage.calls <= TEST_CALLS_MAX && run.end <= TEST_TIME_MAX && !run.lacks_evidence
+    })
 }
 
 /// The tests of the `group` that are to run together. Each must pass by itself now, when native
@@ -56,6 +62,37 @@ fn listed(mut words: Vec<String>) -> String {
     }
 }
 
+fn listed_tests<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
+    listed(names.into_iter().map(|name| format!("`{}`", excerpt(name, 200))).collect())
+}
+
+/// The note that names the tests of the `group` which are not among its `members`, if there are
+/// any.
+pub fn note_on_left_out(group: &Case, members: &[String]) -> Option<String> {
+    let left_out = Vec::from_iter(group.group.tests.iter().filter(|it| !members.contains(it)));
+    if left_out.is_empty() || interrupted() {
+        return None;
+    }
+    let names = listed_tests(left_out);
+    Some(format!(
+        "not run together, as too long or not passing alone: {names} of {}",
+        group.id.binary
+    ))
+}
+
+/// Why the `group` can't replay a kept trace with this `plan`, if that is of tests together.
+pub fn obstacle(group: &Case, plan: &Plan) -> Option<String> {
+    let sharing = plan.extra.sharing?;
+    let tests = plan::tests_of(plan);
+    if let Some(missing) = tests.iter().find(|it| !group.group.tests.contains(it)) {
+        Some(format!("it needs {}, which does not run", listed_tests([missing])))
+    } else if sharing.threads > 1 && group.group.threads_max == Some(1) {
+        Some("it needs several tests at a time".to_owned())
+    } else {
+        None
+    }
+}
+
 /// A file or a port in words.
 fn in_words(resource: &Resource) -> String {
     match resource {
@@ -68,7 +105,7 @@ fn in_words(resource: &Resource) -> String {
 pub fn lines(failure: &Trace) -> Vec<String> {
     let Some(sharing) = failure.plan.extra.sharing else { return Vec::new() };
     let tests = plan::tests_of(&failure.plan);
-    let names = listed(tests.iter().map(|name| format!("`{}`", excerpt(name, 200))).collect());
+    let names = listed_tests(&tests);
     let mut lines = vec![match (tests.len(), sharing.threads) {
         (1, _) => format!("{names} fails even by itself, though under none of its own seeds"),
         (_, 1) => format!("{names} clash if they run in this order in one process"),
@@ -80,7 +117,8 @@ pub fn lines(failure: &Trace) -> Vec<String> {
             listed(failure.run.shared.iter().map(in_words).collect())
         ));
     } else if tests.len() > 1 {
-        let guess = "they share no file or port, so look for a static or an environment variable";
+        let guess = "no shared file or port is seen, so look for a static, an environment \
+                     variable, the working directory, or a folder that one of them lists";
         lines.push(guess.to_owned());
     }
     lines

@@ -58,6 +58,8 @@ pub struct TestSettings {
     pub harness_goes_first: bool,
     /// If this is set, the next thread is drawn anew before one in so many system calls.
     pub switch_odds: Option<u32>,
+    /// The number of further tests that run at a time. The limit of open files grows for each.
+    pub further_tests: usize,
 }
 
 /// A boot of a machine, from which its monotonic clocks count.

@@ -236,7 +236,7 @@ impl Examination<'_> {
         let mut further: Option<Tally> = None;
         for end in [DIFFERENCE_SEEDS, DEFAULT_SEEDS.end] {
             let tally = further.as_ref().unwrap_or(&self.outcome.tally);
-            let needed = if tally.plain_passes == 0 { DIFFERENCE_SEEDS } else { DEFAULT_SEEDS.end };
+            let needed = if tally.passes == 0 { DIFFERENCE_SEEDS } else { DEFAULT_SEEDS.end };
             if tally.seeds() >= needed.min(end) || !tally.fails_in(SUSPICIOUS_PERCENT) {
                 continue;
             }

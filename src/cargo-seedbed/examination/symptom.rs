@@ -18,13 +18,17 @@ struct Panic<'a> {
     location: &'a str,
     /// The first line of the message.
     message: &'a str,
+    /// The further lines of the message, such as the values of `assert_eq!`, if they are indented.
+    details: Vec<&'a str>,
 }
 
 impl Panic<'_> {
     fn first_in(stderr: &str) -> Option<Panic<'_>> {
         let mut lines = stderr.split_once(" panicked at ")?.1.lines();
         let location = lines.next()?.trim_end_matches(':');
-        Some(Panic { location, message: lines.next().unwrap_or_default() })
+        let message = lines.next().unwrap_or_default();
+        let details = lines.take_while(|line| line.starts_with(' ')).collect();
+        Some(Panic { location, message, details })
     }
 
     /// An edit moves a panic or rewords it, and another schedule gives it other numbers.
@@ -60,6 +64,18 @@ fn last_difference(recorded: &str, replay: &str) -> Option<String> {
     }
 }
 
+/// What the failures of two tests must have in common, so that they are reported as one.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub struct Cause {
+    /// How the process has ended; `None` if it hangs.
+    ending: Option<Vec<String>>,
+    /// The places of the preemptions and delays, or else that of the panic, or else those of the
+    /// hang.
+    places: BTreeSet<String>,
+    /// The message of the panic, if only its place is known. A helper may assert many things.
+    message: Vec<String>,
+}
+
 /// What tells one failure of a test from another.
 pub struct Symptom<'a> {
     /// How the process has ended; `None` if it hangs.
@@ -78,19 +94,24 @@ impl Symptom<'_> {
         }
     }
 
-    /// What two failures with one cause have in common: the places of their preemptions and delays,
-    /// or else that of their panic, or else those of their hang. `None` if none of this is known.
-    pub fn cause(&self) -> Option<BTreeSet<String>> {
+    /// What two failures with one cause have in common; `None` if no place is known.
+    pub fn cause(&self) -> Option<Cause> {
         let Run { stacks, preemptions, .. } = self.run;
         let of_preemptions = stacks.of_preemptions(preemptions.len()).flatten();
         let mut places = BTreeSet::from_iter(of_preemptions.filter_map(Stack::place));
-        if places.is_empty() {
-            places.extend(self.panic.iter().map(|it| format!("{} {}", it.location, it.words())));
+        let mut message = Vec::new();
+        if places.is_empty()
+            && let Some(panic) = &self.panic
+        {
+            places.insert(panic.location.to_owned());
+            message.push(panic.message.to_owned());
+            message.extend(panic.details.iter().map(|line| line.to_string()));
         }
         if places.is_empty() && self.ending.is_none() {
             places.extend(stacks.places_of_threads());
         }
-        if places.is_empty() { None } else { Some(places) }
+        let ending = self.ending.map(<[String]>::to_vec);
+        if places.is_empty() { None } else { Some(Cause { ending, places, message }) }
     }
 
     pub fn resembles(&self, other: &Symptom<'_>) -> bool {
@@ -120,7 +141,7 @@ impl Display for Symptom<'_> {
             None => f.write_str("it hangs")?,
         }
         match &self.panic {
-            Some(Panic { location, message }) => {
+            Some(Panic { location, message, .. }) => {
                 write!(f, ", after a panic at {location}: {message}")
             }
             None => Ok(()),

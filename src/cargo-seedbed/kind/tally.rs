@@ -35,7 +35,7 @@ pub struct Tally {
     pub failures: u64,
     /// The passes and the failures of the seeds without a delay, a long preemption or a fault of
     /// the clock. Only these seeds are like a native run on an idle machine.
-    pub plain_passes: u64,
+    plain_passes: u64,
     plain_failures: u64,
     /// When the first failure was found.
     #[serde(skip)]

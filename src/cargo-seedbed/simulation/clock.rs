@@ -38,6 +38,16 @@ pub enum ClockFault {
     Repetition { reading: u32 },
 }
 
+impl ClockFault {
+    /// The unit that ends, if this is a boundary.
+    pub fn unit(self) -> Option<Unit> {
+        match self {
+            ClockFault::Boundary { unit, .. } => Some(unit),
+            ClockFault::Repetition { .. } => None,
+        }
+    }
+}
+
 /// The fault as a condition, such as `two readings of the clock are equal`.
 impl Display for ClockFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

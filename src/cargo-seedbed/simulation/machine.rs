@@ -19,7 +19,7 @@ use seedbed_supervisor::local::{
 use seedbed_supervisor::network::Interface;
 use seedbed_supervisor::{Failure, Launch, Output, Site, Switch};
 
-use super::clock::{self, ClockFault};
+use super::clock::{self, ClockFault, Unit};
 use super::plan::{self, Plan};
 use super::run::{ENDS, PASSES, Run};
 use crate::case::{Case, Harness, arguments_for};
@@ -37,6 +37,9 @@ const HANG_CALLS: u64 = 20_000;
 /// A blocked thread is not woken by a timer of the network after this time. Some timers never end,
 /// such as that of TCP's probes of a full window.
 const NETWORK_TIMEOUT_MAX: Time = DAY;
+/// The nanoseconds by which a control run starts before or after a run that crosses a year's end.
+/// No unit of the calendar ends at the same reading in both.
+const CONTROL_OFFSET: i64 = clock::DAY / 2 + 30_500_000_000;
 const TMP: &str = "/tmp";
 const SHARED_MEMORY: &str = "/dev/shm";
 
@@ -66,6 +69,12 @@ pub struct Record {
     pub outside: Outside,
     pub coverage: Option<Coverage>,
     pub core_files: Vec<CoreFile>,
+}
+
+impl Record {
+    fn has_failed(&self) -> bool {
+        matches!(self.stop, Some(Stop::Violated(_)))
+    }
 }
 
 fn add_step(run: &mut Run, output: &mut Output, interface: &Interface) {
@@ -108,16 +117,27 @@ impl<'a> Machine<'a> {
 
     /// Executes `plan`. No process and no temporary file is left when this returns.
     pub fn run(&self, plan: &Plan) -> Result<Record, String> {
-        let mut start = clock::time_of_day(plan.seed);
-        for fault in plan::clock_faults(plan) {
-            let ClockFault::Boundary { unit, .. } = fault else { continue };
-            // A first run finds the time of the reading.
-            let first = Machine { takes_stacks: false, core_files: None, ..*self };
-            if let Some(time) = first.run_from(plan, start)?.run.usage.time_of_marked_reading {
-                start = clock::start_before_boundary(plan.extra.date, plan.seed, unit, time);
+        let usual = clock::time_of_day(plan.seed);
+        let Some(unit) = plan::clock_faults(plan).find_map(ClockFault::unit) else {
+            return self.run_from(plan, usual);
+        };
+        let plain = Machine { takes_stacks: false, core_files: None, ..*self };
+        // A first run finds the time of the reading.
+        let Some(reading) = plain.run_from(plan, usual)?.run.usage.time_of_marked_reading else {
+            return self.run_from(plan, usual);
+        };
+        let start = clock::start_before_boundary(plan.extra.date, plan.seed, unit, reading);
+        let record = self.run_from(plan, start)?;
+        // The end of the year may be months away. If a run near it fails too, the cause is that
+        // date and no boundary, so the test gets the date that the user has asked for.
+        if unit == Unit::Year && record.has_failed() {
+            for control in [start - CONTROL_OFFSET, start + CONTROL_OFFSET] {
+                if plain.run_from(plan, control)?.has_failed() {
+                    return self.run_from(plan, usual);
+                }
             }
         }
-        self.run_from(plan, start)
+        Ok(record)
     }
 
     /// Executes `plan` with a wall clock that starts these nanoseconds after the plan's date.
@@ -177,6 +197,8 @@ impl<'a> Machine<'a> {
             varies_addresses: self.coverage.is_none(),
             harness_goes_first: sharing.is_some(),
             switch_odds: sharing.and_then(|sharing| sharing.switch_odds),
+            further_tests: sharing
+                .map_or(0, |it| it.threads.min(plan.calls.len()).saturating_sub(1)),
             ..TestSettings::default()
         };
         for fault in plan::clock_faults(plan) {

@@ -95,6 +95,7 @@ fn main() -> ExitCode {
         timing::a_failure_is_brief_and_its_cause_is_reported_once,
         together::a_clash_shrinks_to_its_tests_and_names_what_they_share,
         together::a_race_between_tests_is_found_and_kept,
+        together::tests_together_have_their_own_limits,
         verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];
     let trials = quick.map(|it| trial(it, false)).into_iter().chain(slow.map(|it| trial(it, true)));

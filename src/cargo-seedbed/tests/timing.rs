@@ -39,7 +39,7 @@ pub fn seeds_vary_addresses_and_the_readings_of_the_clock() {
     let found = project.run(&format!("{line} -- --skip sound")).expect(1, &[]);
     assert_flaky(&project, &found, &conditions);
     let fixed = project.run(&format!("FIXED=1 {line}")).expect(0, &[]);
-    assert_eq!(fixed.of_tests("/seeds"), [40; 5]);
+    assert_eq!(fixed.of_tests("/seeds"), [40; 6]);
 }
 
 pub fn a_report_names_the_least_delay_and_its_place() {
@@ -81,7 +81,8 @@ pub fn a_test_that_passes_only_on_a_slow_machine_is_a_difference() {
     let ended = project().run(&format!("{TEST} --json --seeds 0..20 needs_slow_work"));
     let ended = ended.expect(3, &["computing takes no simulated time"]);
     assert_eq!(ended.of_tests("/verdict"), ["difference"]);
-    assert!(ended.of_tests("/failed_seeds")[0].as_u64() < Some(19), "{}", ended.stdout);
+    let count = |key: &str| ended.of_tests(key)[0].as_u64().unwrap();
+    assert!(100 * count("/failed_seeds") < 95 * count("/seeds"), "{}", ended.stdout);
 }
 
 pub fn an_option_sets_the_date_and_a_trace_keeps_it() {
@@ -123,4 +124,5 @@ pub fn a_failure_is_brief_and_its_cause_is_reported_once() {
     assert!(brief.stdout.lines().count() < 30, "{}", brief.stdout);
     let full = project.run(&format!("{line} --verbose")).expect(1, &["/rustc/"]);
     assert_eq!(["fails if", "same cause"].map(|it| count(&full, it)), [2, 0]);
+    project.run(&format!("{TEST} --no-native helper_")).expect(1, &["left: 1", "left: 2"]);
 }

@@ -34,7 +34,8 @@ pub fn a_clash_shrinks_to_its_tests_and_names_what_they_share() {
         let replay = of_group(&found, "/failure/replay");
         project.run(replay.as_str().unwrap()).expect(1, &["REPRODUCED", line]);
     }
-    let fixed = project.run(&format!("FIXED=1 {TEST} --json --seeds 0..9 -- --skip broken"));
+    let fixed =
+        project.run(&format!("FIXED=1 {TEST} --json --seeds 0..9 -- --skip broken --skip long_"));
     assert_eq!(of_group(&fixed.expect(0, &[]), "/seeds"), 9);
 }
 
@@ -70,10 +71,24 @@ pub fn a_race_between_tests_is_found_and_kept() {
     let project = project();
     let line = format!("{TEST} memory --seeds");
     let parts = ["`memory_a` and `memory_z` clash", "is preempted", "in fixture::set_level"];
-    project.run(&format!("{line} 0..300 --keep")).expect(1, &parts).after("kept:");
+    let found = project.run(&format!("{line} 0..300 --keep")).expect(1, &parts);
+    let kept = found.after("kept:");
     project.run(&format!("{line} 0")).expect(1, &["REPRODUCED"]);
     project.run(&format!("{line} 0 --no-together")).expect(0, &["1 kept trace of tests together"]);
     project.run(&format!("FIXED=1 {line} 0..60")).expect(0, &["1 trace, 60 seeds"]);
+    let in_turns = format!("RUST_TEST_THREADS=1 {line} 0");
+    project.run(&in_turns).expect(0, &["is not replayed: it needs several tests at a time"]);
+    let others = format!("{TEST} --seeds 0 idle");
+    project.run(&others).expect(0, &["is not replayed: it needs `memory_a`, which does not run"]);
     project.write("lib.rs", &project.read("lib.rs").replace("memory_z", "memory_y"));
-    project.run(&format!("FIXED=1 {line} 0")).expect(3, &["one of its tests no longer exists"]);
+    project.run(&format!("{line} 0")).expect(0, &["it needs `memory_z`, which does not run"]);
+    let replay = format!("FIXED=1 {TEST} memory --replay {kept}");
+    project.run(&replay).expect(3, &["one of its tests no longer exists"]);
+}
+
+pub fn tests_together_have_their_own_limits() {
+    let project = project();
+    project.run(&format!("{TEST} --seeds 0..6 descriptors")).expect(0, &["together: 1 passed"]);
+    let note = "not run together, as too long or not passing alone: `long_sleep` of fixture";
+    project.run(&format!("{TEST} --seeds 0 -- long_sleep idle::a")).expect(0, &[note]);
 }

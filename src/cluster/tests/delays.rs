@@ -50,8 +50,8 @@ fn a_slow_server_misses_the_timeout_of_its_client() {
 #[test]
 #[should_panic = "`max_delay` has delayed no thread"]
 fn seeds_without_a_delay_are_vacuous() {
-    // This seed delays only a sleep.
-    Cluster::blocking_single(|| ()).max_delay(MILLISECOND).simulate(2..3).assert_holds();
+    // The delays of this seed wait for events that the closure does not have.
+    Cluster::blocking_single(|| ()).max_delay(MILLISECOND).simulate(3..4).assert_holds();
 }
 
 #[test]

@@ -70,8 +70,23 @@ fn reset_signals() -> Result<()> {
     SigSet::empty().thread_set_mask()
 }
 
+/// The soft limit of open files with which a program starts.
+const OPEN_FILES_MAX: u64 = 1024;
+
+/// Lets the process `pid` open as many files as so many `programs` may, within the hard limit.
+pub(super) fn multiply_open_files(pid: Pid, programs: u64) -> Result<()> {
+    let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    let limit = libc::rlimit { rlim_cur: hard.min(OPEN_FILES_MAX * programs), rlim_max: hard };
+    // SAFETY: `limit` lives during the call, and no old limit is written.
+    let result =
+        unsafe { libc::prlimit(pid.as_raw(), libc::RLIMIT_NOFILE, &limit, std::ptr::null_mut()) };
+    Errno::result(result).map(drop)
+}
+
 fn set_limits() -> Result<()> {
-    for (resource, soft) in [(Resource::RLIMIT_STACK, 8 << 20), (Resource::RLIMIT_NOFILE, 1024)] {
+    for (resource, soft) in
+        [(Resource::RLIMIT_STACK, 8 << 20), (Resource::RLIMIT_NOFILE, OPEN_FILES_MAX)]
+    {
         let (_, hard) = getrlimit(resource)?;
         setrlimit(resource, hard.min(soft), hard)?;
     }

@@ -295,6 +295,9 @@ impl Kernel {
     ) -> io::Result<Self> {
         let (child, children) = spawn(launch)?;
         let tracee = Tracee(children.group);
+        if let Some(test) = devices.test.filter(|test| test.further_tests > 0) {
+            sys::multiply_open_files(tracee.0, 1 + test.further_tests as u64)?;
+        }
         let reserved = loader::take_over(tracee)?;
         let behaviours = Behaviours::of(launch.rules);
         let private = devices.namespace.as_ref().and_then(|it| it.private.as_deref());
