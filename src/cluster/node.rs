@@ -93,7 +93,8 @@ impl Node {
     }
 
     /// Publishes a `value` for the cluster's [invariants](crate::Cluster::invariant). It replaces
-    /// this server's last one, and is dropped when the server crashes or exits.
+    /// this server's last one, and is dropped when the server crashes or exits. Only a
+    /// [history invariant](crate::Cluster::history_invariant) still sees it then.
     ///
     /// The value travels as JSON, so NaN becomes `null`, and a float can change in its last bit.
     ///

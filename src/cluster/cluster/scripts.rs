@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::process::Termination;
 use std::sync::Arc;
 
-use seedbed_programs::clusters::invariant::Invariant;
+use seedbed_programs::clusters::invariant::{Invariant, Scope};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -54,6 +54,26 @@ impl<O: Object> Cluster<O> {
         name: impl Into<String>,
         holds: impl Fn(&BTreeMap<String, T>) -> bool + Send + Sync + 'static,
     ) -> Self {
+        self.with_invariant(name.into(), Scope::Latest, holds)
+    }
+
+    /// Adds an [invariant](Self::invariant) over all values that each server has published in the
+    /// run, in their order, also before its crashes. If a process publishes its last value again,
+    /// that is not added.
+    pub fn history_invariant<T: DeserializeOwned>(
+        self,
+        name: impl Into<String>,
+        holds: impl Fn(&BTreeMap<String, Vec<T>>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.with_invariant(name.into(), Scope::All, holds)
+    }
+
+    fn with_invariant<T: DeserializeOwned>(
+        self,
+        name: String,
+        scope: Scope,
+        holds: impl Fn(&BTreeMap<String, T>) -> bool + Send + Sync + 'static,
+    ) -> Self {
         let holds = move |values: &BTreeMap<&str, &Value>| {
             let typed = values.iter().map(|(node, value)| match T::deserialize(*value) {
                 Ok(value) => Ok((node.to_string(), value)),
@@ -61,6 +81,6 @@ impl<O: Object> Cluster<O> {
             });
             Ok(holds(&typed.collect::<Result<_, String>>()?))
         };
-        self.with(|it| it.invariants.push(Invariant { name: name.into(), holds: Arc::new(holds) }))
+        self.with(|it| it.invariants.push(Invariant { name, scope, holds: Arc::new(holds) }))
     }
 }

@@ -31,6 +31,14 @@ async fn ping(mut client: Client) {
     }
 }
 
+async fn ping_s2_or_s1(mut client: Client) {
+    while let Some(step) = client.next().await {
+        if ask_at("s2", "").await.is_some() || ask("").await.is_some() {
+            step.ok();
+        }
+    }
+}
+
 fn with_echo() -> Cluster {
     quick().servers(["s1"], PORT, echo).clients(1, ping)
 }
@@ -149,7 +157,8 @@ fn a_server_joins_during_the_load() {
 #[ignore = "slow"]
 fn stops_upgrades_and_joins_may_overlap_with_other_faults() {
     let late = Server::new(["s2"], Program::new(echo)).port(PORT).joins_at(SECOND / 2);
-    let cluster = with_echo().server(late.upgrade(Program::new(echo))).fault_interval(SECOND / 10);
+    let cluster = quick().servers(["s1"], PORT, echo).server(late.upgrade(Program::new(echo)));
+    let cluster = cluster.clients(1, ping_s2_or_s1).fault_interval(SECOND / 10);
     let faults = [Fault::Stop, Fault::Pause, Fault::Crash, Fault::PowerLoss, Fault::Partition];
     cluster.faults(faults).simulate(0..40).assert_holds();
 }
@@ -173,6 +182,42 @@ fn a_server_restarts_into_its_upgrade() {
     assert_eq!(cluster(2).simulate(0..1).verdict(), Verdict::Vacuous);
     cluster(1).faults([Fault::Stop]).simulate(0..2).assert_holds();
     cluster(2).faults([Fault::Stop]).simulate(0..2).assert_panics("the format is unknown");
+}
+
+async fn listen_and_never_answer(node: Node) {
+    let _listener = std::net::TcpListener::bind(node.listen_address()).unwrap();
+    std::future::pending().await
+}
+
+#[test]
+fn an_upgrade_that_never_serves_is_no_pass() {
+    let mut reports = Vec::new();
+    for is_working in [false, true] {
+        let cluster = || {
+            let new =
+                if is_working { Program::new(echo) } else { Program::new(listen_and_never_answer) };
+            let server = Server::new(["s2"], Program::new(echo)).port(PORT).upgrade(new);
+            quick().servers(["s1"], PORT, echo).server(server)
+        };
+        let scripted = cluster().script(async |script| {
+            ask_at("s2", "").await.unwrap();
+            script.crash("s2");
+            script.start("s2");
+            tokio::time::sleep(SECOND).await;
+            ask_at("s2", "").await;
+            // An answer of the new version still counts after its next restart.
+            script.crash("s2");
+            script.start("s2");
+            ask_at("s1", "").await.unwrap();
+        });
+        let loaded = cluster().clients(1, ping_s2_or_s1).faults([Fault::Stop]).spare("s1");
+        reports.extend([scripted.simulate(0..1), loaded.simulate(0..2)].map(|it| (is_working, it)));
+    }
+    for (is_working, report) in reports {
+        let expected = if is_working { Verdict::Holds } else { Verdict::Vacuous };
+        assert_eq!(report.verdict(), expected, "{report}");
+        assert!(is_working || report.to_string().contains("`upgrade` of s2"), "{report}");
+    }
 }
 
 /// Three servers that crash one at a time, and a client that tries the `known` ones.

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
-use seedbed_cluster::{Cluster, Fault, LatencyDistribution, Node, Verdict, property};
+use seedbed_cluster::{Cluster, CustomFault, Fault, LatencyDistribution, Node, Verdict, property};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
@@ -111,6 +111,23 @@ fn a_pass_names_its_longest_fault() {
     let (seconds, _) = rest.split_once(" s, and every server comes back").expect(&text);
     assert!((10.0..=120.0).contains(&seconds.parse::<f64>().unwrap()));
     assert!(!text.contains("no long fault"), "{text}");
+}
+
+#[test]
+fn a_command_without_a_duration_is_no_long_fault() {
+    let command = || CustomFault::command("reload", "true");
+    let [momentary, lasting] = [command(), command().undo("true")].map(|fault| {
+        let cluster = with_retries(1_000 * SECOND).faults([Fault::Loss]).custom_fault(fault);
+        cluster.simulate_seeds([2])
+    });
+    // The loss is the only kind with a duration, so it has become the long fault.
+    let text = momentary.to_string();
+    assert!(!text.contains("no long fault") && !text.contains("of each kind"), "{text}");
+    let text = lasting.to_string();
+    let (_, rest) = text.split_once("the longest of each kind: loss ").expect(&text);
+    assert!(rest.contains(", stop-or-custom 12.238 s"), "{text}");
+    momentary.assert_holds();
+    lasting.assert_holds();
 }
 
 #[test]

@@ -123,8 +123,9 @@ async fn elect(host: &str) -> String {
 fn store(saves_votes: bool) -> Cluster {
     Cluster::new()
         .servers(["a", "b", "c"], PORT, async move |node| serve(node, saves_votes).await)
-        .invariant("one leader in a term", |terms: &BTreeMap<String, u64>| {
-            BTreeSet::from_iter(terms.values()).len() == terms.len()
+        .history_invariant("one leader in a term", |terms: &BTreeMap<String, Vec<u64>>| {
+            let mut led = BTreeSet::new();
+            terms.values().flatten().all(|term| led.insert(term))
         })
 }
 

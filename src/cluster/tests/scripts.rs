@@ -196,6 +196,25 @@ fn an_invariant_sees_each_change_and_no_value_of_a_crashed_node() {
 }
 
 #[test]
+fn a_history_invariant_sees_the_values_before_a_crash() {
+    let with_terms = |second: &'static str| {
+        let cluster = pair().script(async move |script| {
+            ask("1 2 2").await.unwrap();
+            script.crash("s1");
+            ask_at("s2", second).await.unwrap();
+        });
+        cluster.history_invariant("one leader", |terms: &BTreeMap<String, Vec<String>>| {
+            let mut led = std::collections::BTreeSet::new();
+            terms.values().flatten().all(|term| led.insert(term))
+        })
+    };
+    with_terms("3").simulate(0..1).assert_holds();
+    let report = with_terms("1").simulate(0..1);
+    assert!(report.to_string().contains(r#"s1: ["1","2"]"#), "{report}");
+    report.assert_violated("one leader");
+}
+
+#[test]
 fn an_invariant_without_values_is_vacuous() {
     let cluster = pair().script(async |_| drop(ask("").await));
     let report = cluster.invariant::<String>("never", |_| false).simulate(0..1);
@@ -264,6 +283,7 @@ fn a_script_tests_only_the_faults_and_upgrades_before_its_last_answer() {
                 sleep(3 * SECOND).await;
                 if asks_again {
                     ask("").await.unwrap();
+                    ask_at("s3", "").await;
                 }
             });
             let report = cluster.latency(Duration::ZERO).simulate(0..1);

@@ -122,8 +122,8 @@ impl Gap<'_> {
                 format!("the fault `{name}` never takes effect before a call that succeeds")
             }
             Gap::Upgrade(server) => format!(
-                "the `upgrade` of {server} is never tested: a fault must restart it before a call \
-                 that succeeds, and it must then stay up"
+                "the `upgrade` of {server} is never tested: a fault must restart it, and it must \
+                 then serve a call that succeeds, and stay up"
             ),
             Gap::Absence(server) => format!(
                 "{server} stays down in no run: `{}` needs three seeds for every two servers, and \

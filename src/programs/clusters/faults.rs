@@ -127,6 +127,18 @@ impl Fault {
         matches!(self, Fault::Crash(_) | Fault::PowerLoss(_) | Fault::DiskError(_))
     }
 
+    /// Whether this is a fault of the user with neither an `undo` nor a signal. It has no duration,
+    /// unless its command stops the server.
+    pub fn is_only_a_command(&self, cluster: &Cluster) -> bool {
+        match *self {
+            Fault::Command { index, .. } | Fault::AtLeader(LeaderFault::Command(index)) => {
+                let fault = &cluster.tasks.faults[index];
+                fault.undo.is_empty() && fault.signal.is_none()
+            }
+            _ => false,
+        }
+    }
+
     pub fn kind(&self) -> Nemesis {
         match self {
             Fault::Partition(_) | Fault::AtLeader(LeaderFault::Partition) => Nemesis::Partition,

@@ -1,4 +1,4 @@
-//! A condition on the latest values that the nodes of a cluster have published.
+//! A condition on the values that the nodes of a cluster have published.
 
 use std::collections::BTreeMap;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -15,7 +15,17 @@ pub type Condition = dyn Fn(&BTreeMap<&str, &Value>) -> Result<bool, String> + S
 pub struct Invariant {
     /// The name of the property.
     pub name: String,
+    pub scope: Scope,
     pub holds: Arc<Condition>,
+}
+
+/// The values that an invariant gets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// The latest value of each node, until its process ends.
+    Latest,
+    /// For each node, an array of all values that it has published in the run.
+    All,
 }
 
 // An invariant keeps no state, so a panic can leave none broken.

@@ -178,7 +178,9 @@ impl Plan {
         let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
         let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
         permanent::add(cluster, settings, seed, duration, &mut faults);
-        let inserted = long_faults::prolong_one(settings, seed, &mut faults, Fault::kind);
+        let kind_of =
+            |it: &Fault| if it.is_only_a_command(cluster) { None } else { Some(it.kind()) };
+        let inserted = long_faults::prolong_one(settings, seed, &mut faults, &kind_of);
         let duration = duration + inserted.length();
         let clients = Vec::from_iter(cluster.driven_clients());
         let mut random = Random::new(seed, "calls");

@@ -15,7 +15,7 @@ use super::cluster::Cluster;
 use super::faults::Fault;
 use super::traffic::Traffic;
 use crate::harness::aim::Hit;
-use crate::harness::long_faults::LENGTHS;
+use crate::harness::long_faults::{LENGTHS, LongestFaults};
 use crate::harness::points::RunPoints;
 use crate::harness::stacks::Stacks;
 use crate::harness::time::Time;
@@ -217,6 +217,9 @@ pub struct Run {
     /// The nodes whose assertions may still have been in a buffer at the end.
     #[serde(skip)]
     pub unflushed: Vec<usize>,
+    /// The upgraded servers whose new version has served nothing.
+    #[serde(skip)]
+    pub idle_upgrades: Vec<usize>,
     /// The servers that are down at the end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub down: Vec<usize>,
@@ -455,11 +458,29 @@ impl Run {
         self.last_answer.or(self.calls.iter().rfind(|it| it.has_succeeded()).map(Call::last_time))
     }
 
-    /// The length of the longest fault after which a call has succeeded, or else 0.
-    pub fn longest_fault(&self) -> Time {
-        let last = self.last_success();
-        let followed = self.ended_faults().filter(|it| Some(it.end) <= last);
-        followed.map(|it| it.end - it.start).max().unwrap_or(0)
+    /// The longest faults after which a call has succeeded. A fault of the user without an `undo`
+    /// has a duration only if it has stopped its server.
+    pub fn longest_faults(&self, cluster: &Cluster) -> LongestFaults {
+        let last_success = self.last_success();
+        let mut longest = LongestFaults::default();
+        for (index, TimedEvent { timestamp: begin, event, .. }) in self.events.iter().enumerate() {
+            let Event::FaultBegins(fault) = event else { continue };
+            let Some(end) = self.end_of_fault(index) else { continue };
+            let mut during = self.events[index..].iter().take_while(|it| it.timestamp < end);
+            let has_duration = match *fault {
+                Fault::Command { index, node: target } => {
+                    !cluster.tasks.faults[index].undo.is_empty()
+                        || during.any(
+                            |it| matches!(it.event, Event::Exit { node, .. } if node == target),
+                        )
+                }
+                _ => true,
+            };
+            if has_duration && Some(end.time) <= last_success {
+                longest.note(fault.kind(), end.time - begin.time);
+            }
+        }
+        longest
     }
 
     /// The nodes that a fault keeps down at the end of the run, each with the time of that fault.

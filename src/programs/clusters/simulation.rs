@@ -341,6 +341,7 @@ impl<'a> Simulation<'a> {
             self.run.unreached = self.unreached_servers();
             self.run.are_servers_unheard = self.are_servers_unheard();
         }
+        self.run.idle_upgrades = self.idle_upgrades();
         if self.test.behaviours().has_assertions {
             self.run.unflushed = self.unflushed_nodes();
         }

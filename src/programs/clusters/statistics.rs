@@ -12,6 +12,7 @@ use super::faults::Fault;
 use super::host::Commands;
 use super::run::Event;
 use super::{Test, Trace};
+use crate::harness::long_faults::LongestFaults;
 use crate::harness::settings::Nemesis;
 use crate::harness::time::Time;
 use crate::harness::totals::{Totals, add};
@@ -115,7 +116,9 @@ impl Incidents {
                     count(Incident::Publishers, &[node]);
                 }
                 Event::Restart { node, is_upgrade: true }
-                    if is_tested && !run.may_keep_failing(node) =>
+                    if is_tested
+                        && !run.may_keep_failing(node)
+                        && !run.idle_upgrades.contains(&node) =>
                 {
                     count(Incident::Upgraded, &[node]);
                 }
@@ -174,6 +177,9 @@ pub struct Statistics {
     /// The length of the longest fault after which a call has succeeded, in the runs that hold.
     #[serde(default)]
     pub longest_fault: Time,
+    /// The same for each kind of fault. An older shard has only the longest of all.
+    #[serde(default)]
+    pub longest_faults: LongestFaults,
     /// The number of runs at whose end all servers are up. An older shard has not counted these.
     #[serde(default)]
     pub runs_with_all_servers: u64,
@@ -190,6 +196,10 @@ pub struct Statistics {
     /// In those of an older shard, it never was.
     #[serde(default)]
     pub runs_with_tmp_setting: u64,
+    /// The number of runs in which an upgrade has counted only if it has served. In those of an
+    /// older shard, any upgrade has counted.
+    #[serde(default)]
+    pub runs_with_upgrade_check: u64,
 }
 
 impl AddAssign for Statistics {
@@ -212,8 +222,10 @@ impl AddAssign for Statistics {
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         add(&mut self.runs_with_tmp_setting, next.runs_with_tmp_setting);
+        add(&mut self.runs_with_upgrade_check, next.runs_with_upgrade_check);
         add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
+        self.longest_faults.add(next.longest_faults);
         add(&mut self.scripted, next.scripted);
         for (incident, by_node) in next.incidents.0 {
             let sums = self.incidents.0.entry(incident).or_default();
@@ -257,6 +269,7 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         scripted: run.scripted.len() as u64,
         runs_with_recovery: 1,
         runs_with_tmp_setting: 1,
+        runs_with_upgrade_check: 1,
         runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),
         ..Statistics::default()
     };
@@ -270,7 +283,8 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
     run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
     totals.count_points(&run.points.0);
     if *verdict == Verdict::Holds {
-        statistics.longest_fault = run.longest_fault();
+        statistics.longest_faults = run.longest_faults(&test.cluster);
+        statistics.longest_fault = statistics.longest_faults.of_any_kind();
         statistics.custom_faults = custom_faults(test, trace);
     }
     for (message, is_tested) in &run.assertions {

@@ -78,6 +78,15 @@ pub fn warnings(summary: &Summary) -> Vec<String> {
             counted(stale, "run")
         ));
     }
+    if !totals.statistics.incidents.of(Incident::Upgraded).is_empty()
+        && let stale @ 1.. = totals.runs().saturating_sub(totals.statistics.runs_with_upgrade_check)
+    {
+        warnings.push(format!(
+            "an earlier seedbed has made {}, and has not checked that an upgraded server serves: \
+             run those shards again",
+            counted(stale, "run")
+        ));
+    }
     if totals.statistics.is_coverage_partial && totals.ending.is_none() {
         let partial =
             "the coverage run has not followed all code, so only a part has preemption points";
@@ -153,6 +162,7 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
         let servers = if are_all_back { ", and every server comes back" } else { "" };
         lines.push(format!("the longest fault lasts {}{servers}", time::shown(longest)));
     }
+    lines.extend(totals.statistics.longest_faults.line(summary.front_end));
     lines.extend(totals.points.line());
     let publishers = totals.statistics.incidents.of(Incident::Publishers);
     if !publishers.is_empty() {
@@ -190,6 +200,7 @@ pub fn add_json(Summary { subject, totals, .. }: &Summary, report: &mut Value) {
         "undone_operations": totals.statistics.undone,
         "aimed_at_leader": totals.statistics.aimed,
         "longest_fault_microseconds": totals.statistics.longest_fault,
+        "longest_fault_microseconds_by_kind": totals.statistics.longest_faults,
         "runs_with_all_servers": totals.statistics.runs_with_all_servers,
         "exited": incidents.of(Incident::Exited),
         "left": incidents.of(Incident::Left),

@@ -3,12 +3,16 @@
 //! One seed in four prolongs one of its random faults. The further time is inserted into the load,
 //! so the seed keeps all its other calls and faults.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use serde::{Deserialize, Serialize};
+
+use super::front_end::FrontEnd;
 use super::period::{Period, PlannedFault};
 use super::random::Random;
 use super::settings::{Nemesis, Settings};
-use super::time::{SECOND, Time};
+use super::time::{self, SECOND, Time};
 
 /// The lengths of long faults.
 pub const LENGTHS: RangeInclusive<Time> = 10 * SECOND..=120 * SECOND;
@@ -28,17 +32,18 @@ fn is_outage(kind: Nemesis) -> bool {
 
 /// Prolongs one of the `faults` of `seed`, if it has a long fault, and returns the inserted period.
 /// That is an outage if the seed has any. Other faults end before the period, or begin after it.
+/// `kind_of` gives `None` for a fault that has no duration, which is never prolonged.
 pub fn prolong_one<F>(
     settings: &Settings,
     seed: u64,
     faults: &mut [PlannedFault<F>],
-    kind_of: fn(&F) -> Nemesis,
+    kind_of: &dyn Fn(&F) -> Option<Nemesis>,
 ) -> Period {
     if !settings.long_faults || !has_long_fault(seed) {
         return Period::default();
     }
     // The faults that hit several nodes together have the same key.
-    let key = |it: &PlannedFault<F>| Some((kind_of(&it.fault), it.begin, it.end?));
+    let key = |it: &PlannedFault<F>| Some((kind_of(&it.fault)?, it.begin, it.end?));
     let mut candidates = Vec::from_iter(faults.iter().filter_map(key));
     candidates.dedup();
     if candidates.iter().any(|(kind, ..)| is_outage(*kind)) {
@@ -75,6 +80,38 @@ pub fn next_call(Period(inserted): &Period, time: Time, gap: Time) -> Time {
     if inserted.contains(&time) { usual.max(sparse.min(inserted.end)) } else { usual }
 }
 
+/// For each kind of fault, the length of the longest one after which a call has succeeded.
+#[derive(Default, Serialize, Deserialize)]
+pub struct LongestFaults(BTreeMap<Nemesis, Time>);
+
+impl LongestFaults {
+    pub fn note(&mut self, kind: Nemesis, length: Time) {
+        let longest = self.0.entry(kind).or_default();
+        *longest = length.max(*longest);
+    }
+
+    pub fn add(&mut self, next: LongestFaults) {
+        for (kind, length) in next.0 {
+            self.note(kind, length);
+        }
+    }
+
+    /// The length of the longest fault of any kind, or else 0.
+    pub fn of_any_kind(&self) -> Time {
+        self.0.values().copied().max().unwrap_or(0)
+    }
+
+    /// The line of a report that names the lengths, if there are several kinds.
+    pub fn line(&self, front_end: FrontEnd) -> Option<String> {
+        if self.0.len() < 2 {
+            return None;
+        }
+        let lengths = (self.0.iter())
+            .map(|(kind, length)| format!("{} {}", kind.name(front_end), time::shown(*length)));
+        Some(format!("the longest of each kind: {}", Vec::from_iter(lengths).join(", ")))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -88,7 +125,7 @@ mod tests {
         let mut lengths = Vec::new();
         for seed in 0..400 {
             let mut faults = nemesis::faults(&settings, seed, 5 * SECOND);
-            let inserted = prolong_one(&settings, seed, &mut faults, |it| it.kind(false));
+            let inserted = prolong_one(&settings, seed, &mut faults, &|it| Some(it.kind(false)));
             let duration = 5 * SECOND + inserted.length();
             assert!(faults.is_sorted_by_key(|it| it.begin));
             assert!(faults.iter().flat_map(PlannedFault::times).all(|time| time <= duration));

@@ -56,7 +56,8 @@ impl Plan {
     pub fn of_seed(settings: &Settings, seed: u64, points: &PreemptionPoints) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
         let mut faults = nemesis::faults(settings, seed, duration);
-        let inserted = long_faults::prolong_one(settings, seed, &mut faults, |it| it.kind(false));
+        let inserted =
+            long_faults::prolong_one(settings, seed, &mut faults, &|it| Some(it.kind(false)));
         let duration = duration + inserted.length();
         let mut generator = Generator::new(settings, seed);
         let mut random = Random::new(seed, "calls");

@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 use super::message::Address;
 use super::run::{Event, Run};
 use super::workload::response::kind;
+use crate::harness::front_end::FrontEnd;
+use crate::harness::long_faults::LongestFaults;
 use crate::harness::nemesis::Fault;
 use crate::harness::settings::Workload;
 use crate::harness::time::{self, MILLISECOND, Time};
@@ -103,6 +105,9 @@ pub struct Statistics {
     /// The length of the longest fault after which a call has succeeded, in the runs that hold.
     #[serde(default)]
     pub longest_fault: Time,
+    /// The same for each kind of fault. An older shard has only the longest of all.
+    #[serde(default)]
+    pub longest_faults: LongestFaults,
     pub power_losses: PowerLosses,
     /// The number of preemptions that have stopped a thread.
     pub preemptions: u64,
@@ -128,6 +133,7 @@ impl AddAssign for Statistics {
         add(&mut self.steps, next.steps);
         self.power_losses.add(next.power_losses);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
+        self.longest_faults.add(next.longest_faults);
         self.has_spins = self.has_spins || next.has_spins;
         self.preemption_points = self.preemption_points.max(next.preemption_points);
         self.latencies.add_all(next.latencies);
@@ -184,12 +190,12 @@ impl Statistics {
     }
 }
 
-/// The length of the longest fault of `run` after whose end a call has succeeded.
-pub fn longest_fault(run: &Run) -> Time {
+/// The longest faults of `run` after whose end a call has succeeded.
+pub fn longest_faults(run: &Run) -> LongestFaults {
     let successes = run.calls.iter().filter(|call| call.outcome() == Outcome::Ok);
     let last = successes.map(|call| call.last_step()).max().unwrap_or(0);
     let mut present = Vec::new();
-    let mut longest = 0;
+    let mut longest = LongestFaults::default();
     for step in &run.steps[..last] {
         if let Event::FaultBegins(fault) = step.event {
             present.push((fault, step.time));
@@ -197,7 +203,7 @@ pub fn longest_fault(run: &Run) -> Time {
             && let Some(index) = present.iter().position(|(fault, _)| *fault == ended)
         {
             let (_, begin) = present.remove(index);
-            longest = longest.max(step.time - begin);
+            longest.note(ended.kind(false), step.time - begin);
         }
     }
     longest
@@ -230,6 +236,7 @@ pub fn json(totals: &Totals<Statistics>) -> Value {
         "messages_per_request": messages_per_request,
         "faults": counts.begun_faults,
         "longest_fault_microseconds": counts.longest_fault,
+        "longest_fault_microseconds_by_kind": counts.longest_faults,
         "preemptions": counts.preemptions,
         "preemption_sites": counts.preemption_points,
         "steps": counts.steps,
@@ -251,6 +258,7 @@ pub fn lines(totals: &Totals<Statistics>) -> Vec<String> {
     if let longest @ 1.. = counts.longest_fault {
         lines.push(format!("the longest fault lasts {}", time::shown(longest)));
     }
+    lines.extend(counts.longest_faults.line(FrontEnd::COMMAND_LINE));
     lines.push(match (counts.preemptions, counts.preemption_points) {
         (0, _) => "preemptions: none, so races between threads go unseen".to_owned(),
         (count, 0) => format!("preemptions: {count}, only at writes"),

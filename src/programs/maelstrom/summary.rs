@@ -62,7 +62,8 @@ pub fn totals(test: &Test, program: &Program, trace: &Trace) -> Totals<Statistic
         totals.statistics.preemption_points = points.count();
     }
     if *verdict == Verdict::Holds {
-        totals.statistics.longest_fault = statistics::longest_fault(run);
+        totals.statistics.longest_faults = statistics::longest_faults(run);
+        totals.statistics.longest_fault = totals.statistics.longest_faults.of_any_kind();
     }
     for call in run.workload_calls() {
         totals.count_call(kind(&call.request), call.outcome());

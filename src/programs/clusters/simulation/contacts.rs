@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_support::small::by_insertion;
 
 use super::Simulation;
+use super::machines::Machine;
 use crate::clusters::targets::Link;
 use crate::harness::time::Time;
 
@@ -35,44 +36,78 @@ impl Contacts {
 }
 
 impl Simulation<'_> {
-    /// Notes the servers that a successful call of `client`, which began at the time `since`, has
-    /// reached. Such a server has sent data to the client during the call. If no client talks to a
-    /// server, it is enough that it has sent data to a server which the call has reached.
-    pub(super) fn note_success(&mut self, client: usize, since: Time) {
-        let servers = self.cluster.servers();
-        if servers.clone().all(|server| self.machines[server].is_reached) {
-            return;
-        }
+    /// The servers that have sent data to `client` since the time that `since` gives for each. If
+    /// no client talks to a server, it is enough that it has sent data to another of these servers.
+    fn servers_heard_by(&self, client: usize, since: impl Fn(&Machine) -> Time) -> BTreeSet<usize> {
         let has_clients = |server: usize| {
             self.cluster.clients().any(|it| self.contacts.last_data.contains_key(&[it, server]))
         };
-        let mut reached = BTreeSet::new();
+        let mut heard = BTreeSet::new();
         let mut unvisited = vec![client];
         while let Some(receiver) = unvisited.pop() {
-            for server in servers.clone().filter(|it| receiver == client || !has_clients(*it)) {
-                let since = since.max(self.machines[server].started);
-                if self.contacts.has_sent_data_since([server, receiver], since)
-                    && reached.insert(server)
+            for server in self.cluster.servers() {
+                if (receiver == client || !has_clients(server))
+                    && self
+                        .contacts
+                        .has_sent_data_since([server, receiver], since(&self.machines[server]))
+                    && heard.insert(server)
                 {
                     unvisited.push(server);
                 }
             }
         }
-        reached.into_iter().for_each(|server| self.machines[server].is_reached = true);
+        heard
+    }
+
+    /// Notes the servers that a successful call of `client`, which began at the time `since`, has
+    /// reached.
+    pub(super) fn note_success(&mut self, client: usize, since: Time) {
+        if self.cluster.servers().all(|server| self.machines[server].is_reached) {
+            return;
+        }
+        for server in self.servers_heard_by(client, |machine| since.max(machine.started)) {
+            self.machines[server].is_reached = true;
+        }
+        self.note_served_upgrades(client, since);
+    }
+
+    /// Notes the servers whose new version has served `client` since the time `since`.
+    pub(super) fn note_served_upgrades(&mut self, client: usize, since: Time) {
+        let since = |machine: &Machine| since.max(machine.upgraded.unwrap_or(0));
+        for server in self.servers_heard_by(client, since) {
+            let machine = &mut self.machines[server];
+            machine.has_upgrade_served = machine.upgraded.is_some();
+        }
+    }
+
+    /// Whether `server` is a worker, which no call needs to reach.
+    fn is_worker(&self, server: usize) -> bool {
+        self.cluster.nodes[server].server().is_none_or(|it| it.port.is_none() && it.log.is_none())
     }
 
     /// The servers that have restarted or joined, and that no successful call has reached since.
-    /// No call needs to reach a worker.
     pub(super) fn unreached_servers(&self) -> Vec<usize> {
         let is_unreached = |it: &usize| {
             let is_late =
                 self.machines[*it].starts > 1 || self.cluster.nodes[*it].joins_at().is_some();
             is_late && !self.machines[*it].is_reached
         };
-        let serves = |it: &usize| {
-            self.cluster.nodes[*it].server().is_some_and(|it| it.port.is_some() || it.log.is_some())
+        self.cluster.servers().filter(|it| !self.is_worker(*it)).filter(is_unreached).collect()
+    }
+
+    /// The upgraded servers whose new version has served nothing. A worker is among them only if
+    /// its old version has sent data, and its new one has not.
+    pub(super) fn idle_upgrades(&self) -> Vec<usize> {
+        let is_idle = |server: &usize| {
+            let machine = &self.machines[*server];
+            let Some(upgraded) = machine.upgraded else { return false };
+            if !self.is_worker(*server) {
+                return !machine.has_upgrade_served;
+            }
+            let own = self.contacts.last_data.iter().filter(|([from, _], _)| from == server);
+            own.filter_map(|(_, last)| *last).max().is_some_and(|last| last < upgraded)
         };
-        self.cluster.servers().filter(serves).filter(is_unreached).collect()
+        self.cluster.servers().filter(is_idle).collect()
     }
 
     /// Whether the calls can't have tested the servers as they run now, because none has sent data

@@ -69,8 +69,10 @@ pub struct Machine {
     pub folder: PathBuf,
     /// How often the node's process has been started.
     pub starts: u64,
-    /// Whether the server has restarted with its `upgrade`.
-    is_upgraded: bool,
+    /// When the server has first restarted with its `upgrade`.
+    pub upgraded: Option<Time>,
+    /// Whether a successful call has reached the server since its upgrade.
+    pub has_upgrade_served: bool,
     /// When the node's process was last started.
     pub started: Time,
     /// The time of the last denial before the node has got ready or printed an event, in the
@@ -173,7 +175,8 @@ impl Machine {
             namespace,
             folder,
             starts: 0,
-            is_upgraded: false,
+            upgraded: None,
+            has_upgrade_served: false,
             started: 0,
             last_harmless_denial: None,
             is_reached: false,
@@ -271,7 +274,10 @@ impl Simulation<'_> {
         let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
         let may_upgrade = machine.starts > 0 && self.phase != Phase::Startup;
         let upgrade = if may_upgrade { definition.upgrade() } else { None };
-        let is_upgrade = upgrade.is_some() && !std::mem::replace(&mut machine.is_upgraded, true);
+        let is_upgrade = upgrade.is_some() && machine.upgraded.is_none();
+        if is_upgrade {
+            machine.upgraded = Some(self.now);
+        }
         let program = task.map(|task| &task.program).or(upgrade).unwrap_or(&definition.program);
         let limits = self.test.limits;
         let behaviours = self.test.behaviours();

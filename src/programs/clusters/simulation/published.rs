@@ -6,16 +6,19 @@ use seedbed_support::small::{SmallMap, by_insertion};
 use serde_json::Value;
 
 use super::{Progress, Simulation, Stop};
-use crate::clusters::invariant::Invariant;
+use crate::clusters::invariant::{Invariant, Scope};
 use crate::clusters::run::Event;
 use crate::harness::text::excerpt;
 use crate::harness::time;
 use crate::harness::verdict::Violation;
 
-/// The latest value of each node whose process has published one.
+/// The values that the nodes have published.
 #[derive(Default)]
 pub struct Published {
+    /// The latest value of each node whose process has published one.
     values: SmallMap<usize, Value>,
+    /// For each node, an array of all its values. It is kept only if an invariant needs it.
+    histories: SmallMap<usize, Value>,
     /// Whether the values have changed since the invariants were last checked.
     has_changed: bool,
 }
@@ -35,19 +38,33 @@ impl Simulation<'_> {
         if self.machines[node].life.is_up() && self.published.values.get(&node) != Some(&value) {
             self.published.values.insert(node, value.clone());
             self.published.has_changed = true;
+            if self.test.invariants.iter().any(|it| it.scope == Scope::All) {
+                let history = self.published.histories.entry(node).or_default();
+                match history {
+                    Value::Array(all) => all.push(value.clone()),
+                    _ => *history = Value::Array(vec![value.clone()]),
+                }
+            }
             self.record(Event::Publishes { node, value });
         }
         self.check_invariants()
     }
 
-    /// Checks the invariants, if the values have changed and any is left.
+    /// Checks each invariant that has values, if these have changed.
     pub(super) fn check_invariants(&mut self) -> Progress {
-        let Published { values, has_changed } = &mut self.published;
-        if !std::mem::take(has_changed) || values.is_empty() {
+        if !std::mem::take(&mut self.published.has_changed) {
             return Ok(());
         }
-        let named = by_insertion(values.iter().map(|(node, it)| (self.cluster.name_of(*node), it)));
-        for Invariant { name, holds } in &self.test.invariants {
+        for Invariant { name, scope, holds } in &self.test.invariants {
+            let values = match scope {
+                Scope::Latest => &self.published.values,
+                Scope::All => &self.published.histories,
+            };
+            if values.is_empty() {
+                continue;
+            }
+            let named =
+                by_insertion(values.iter().map(|(node, it)| (self.cluster.name_of(*node), it)));
             let failure = match catch_unwind(AssertUnwindSafe(|| holds(&named))) {
                 Ok(Ok(true)) => continue,
                 Ok(Ok(false)) => "is false",

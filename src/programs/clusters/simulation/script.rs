@@ -194,6 +194,7 @@ impl Simulation<'_> {
             self.complete(self.run.calls.len() - 1, Outcome::Ok, json!({}));
             self.note_success(node, 0);
         }
+        self.note_served_upgrades(node, 0);
         self.let_servers_settle();
         Ok(())
     }
