@@ -1,6 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Prints a Markdown table of the CPU seconds until each flaky test of yardstick.toml fails as
-reported: under `cargo seedbed test`, and in native loops on an idle and on a loaded machine."""
+reported: under `cargo seedbed test`, and in native loops on an idle and on a loaded machine.
+It fails if seedbed misses a test that is not a known miss."""
 
 import argparse
 import json
@@ -42,6 +43,7 @@ print(json.dumps({"words": sys.argv[1:], "folder": os.getcwd(), "variables": dic
 class Entry(FlakyTest):
     filters: list[str] | None = None
     linked_program: str | None = None
+    is_known_miss: bool = False
 
     def words(self, *options: str) -> list[str]:
         """The arguments with which `cargo` or `cargo-seedbed` runs this entry's tests."""
@@ -282,6 +284,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     rows = []
     held_out_rows = []
+    missed = []
     table("test", *(HEADINGS[column] for column in options.columns))
     with open_scratch(options.folder) as scratch:
         for entry in options.entries:
@@ -296,11 +299,16 @@ def main() -> None:
             title = f"[`{entry.test}`]({entry.report}) of {entry.title()}"
             row(title, *(result.cell() for result in results))
             rows.append(results)
+            own = dict(zip(options.columns, results, strict=True)).get("seedbed")
+            if own is not None and not own.is_found and not entry.is_known_miss:
+                missed.append(entry.name)
             if entry.is_held_out:
                 held_out_rows.append(results)
     print_totals("found", rows)
     if 0 < len(held_out_rows) < len(rows):
         print_totals("held out and found", held_out_rows)
+    if missed:
+        sys.exit(f"seedbed has missed the tests of: {', '.join(missed)}")
 
 
 if __name__ == "__main__":
