@@ -136,7 +136,7 @@ pub struct Group {
     pub threads_max: Option<usize>,
 }
 
-/// A test that runs in a process of its own, and passes if that exits with 0.
+/// A test, or several together, in one process. It passes if that process exits with 0.
 #[derive(Clone)]
 pub struct Case {
     pub id: Id,

@@ -25,8 +25,6 @@ pub struct Usage {
     /// The time of the [marked reading](crate::local::TestSettings::marked_reading), in nanoseconds
     /// since the run began.
     pub time_of_marked_reading: Option<u64>,
-    /// Whether the [repeated reading](crate::local::TestSettings::repeated_reading) has happened.
-    pub has_repeated_reading: bool,
 }
 
 impl Usage {

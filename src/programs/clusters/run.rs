@@ -152,6 +152,17 @@ impl PartialEq for LogLine {
     }
 }
 
+/// Nodes that a trace does not store. They don't count when runs are compared, or else a replay
+/// would differ from its trace.
+#[derive(Clone, Debug, Default, Eq)]
+pub struct UnstoredNodes(pub Vec<usize>);
+
+impl PartialEq for UnstoredNodes {
+    fn eq(&self, _: &UnstoredNodes) -> bool {
+        true
+    }
+}
+
 /// The record of a cluster's run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
@@ -216,10 +227,10 @@ pub struct Run {
     pub assertions: BTreeMap<String, bool>,
     /// The nodes whose assertions may still have been in a buffer at the end.
     #[serde(skip)]
-    pub unflushed: Vec<usize>,
+    pub unflushed: UnstoredNodes,
     /// The upgraded servers whose new version has served nothing.
     #[serde(skip)]
-    pub idle_upgrades: Vec<usize>,
+    pub idle_upgrades: UnstoredNodes,
     /// The servers that are down at the end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub down: Vec<usize>,
@@ -554,5 +565,18 @@ impl Run {
                 .calls
                 .iter()
                 .all(|call| (call.invoked.time..=self.end).contains(&call.last_time()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_equals_its_stored_form() {
+        let nodes = UnstoredNodes(vec![1]);
+        let run = Run { unflushed: nodes.clone(), idle_upgrades: nodes, ..Run::default() };
+        let stored: Run = serde_json::from_str(&serde_json::to_string(&run).unwrap()).unwrap();
+        assert_eq!(stored, run);
     }
 }

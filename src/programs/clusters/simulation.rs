@@ -341,9 +341,9 @@ impl<'a> Simulation<'a> {
             self.run.unreached = self.unreached_servers();
             self.run.are_servers_unheard = self.are_servers_unheard();
         }
-        self.run.idle_upgrades = self.idle_upgrades();
+        self.run.idle_upgrades.0 = self.idle_upgrades();
         if self.test.behaviours().has_assertions {
-            self.run.unflushed = self.unflushed_nodes();
+            self.run.unflushed.0 = self.unflushed_nodes();
         }
         if self.test.behaviours().notes_unstopped_servers {
             let is_stopping = |it: &usize| matches!(self.machines[*it].life, Life::Stopping(_));

@@ -118,7 +118,7 @@ impl Incidents {
                 Event::Restart { node, is_upgrade: true }
                     if is_tested
                         && !run.may_keep_failing(node)
-                        && !run.idle_upgrades.contains(&node) =>
+                        && !run.idle_upgrades.0.contains(&node) =>
                 {
                     count(Incident::Upgraded, &[node]);
                 }
@@ -129,7 +129,7 @@ impl Incidents {
         count(Incident::UnableToWrite, &unable);
         count(Incident::Unreached, &run.unreached);
         count(Incident::Unstopped, &run.unstopped);
-        count(Incident::Unflushed, &run.unflushed);
+        count(Incident::Unflushed, &run.unflushed.0);
         if holds {
             count(Incident::Looping, &run.looping);
             if run.are_servers_unheard {

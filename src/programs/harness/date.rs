@@ -50,10 +50,6 @@ impl Date {
         })
     }
 
-    pub fn is_default(&self) -> bool {
-        self.0 == DEFAULT
-    }
-
     /// The seconds since 1970.
     pub fn seconds(self) -> u64 {
         self.0

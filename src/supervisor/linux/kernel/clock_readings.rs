@@ -88,7 +88,6 @@ impl Kernel {
             self.usage.wall_readings += 1;
         }
         if self.readings.repeated.take() == Some(now - TICK) {
-            self.usage.has_repeated_reading = true;
             return TICK;
         }
         let count = self.usage.passes_of(DelayPoint::ClockReading);
