@@ -203,6 +203,11 @@ impl<'a> Report<'a> {
             let cause = "it needs no preemption or delay, only an order of its threads, a time on \
                          the clock, an address, or random bytes such as those of a `HashMap`";
             lines.push(cause.to_owned());
+            if native.passes > 0 && native.failures == 0 {
+                let doubt = "computing takes no simulated time, so a test that counts on slow work \
+                             may fail only here";
+                lines.push(doubt.to_owned());
+            }
         }
         if let Some(Failure { trace, listing, .. }) = failure {
             let reasons = trace.verdict.violation().into_iter().flat_map(|it| &it.reasons);
@@ -225,12 +230,13 @@ impl<'a> Report<'a> {
             outcome.failure.as_ref().filter(|_| !self.is_full() && !outcome.id.is_together)
             && let symptom = Symptom::of(&failure.trace)
             && let Some(cause) = symptom.cause()
-            && let first = causes.entry((outcome.status, cause)).or_insert(outcome.id.clone())
+            && let first =
+                causes.entry((outcome.status, cause.clone())).or_insert(outcome.id.clone())
             && *first != outcome.id
         {
             details.clone_from(&outcome.notes);
             details.push(excerpt(
-                &format!("it has the same cause as `{first}`: {symptom}"),
+                &format!("{}: {symptom}", cause.comparison_with(first)),
                 COLUMNS_MAX,
             ));
             details.extend(self.replay(failure, &[]).map(|command| Label::Replay.line(&command)));

@@ -162,14 +162,18 @@ impl Suite {
             console::print(&[report::heading("Starting", Status::Passed, &tests)]);
         }
         let outcomes = runner::examine_all(jobs, &report, &mut self.notes);
+        let single = || outcomes.iter().filter(|outcome| !outcome.id.is_together);
         let is_omitted = |it: &&Outcome| it.native.omission.is_some() && !it.status.is_failure();
-        let omitted = outcomes.iter().filter(|it| !it.id.is_together).filter(is_omitted).count();
+        let omitted = single().filter(is_omitted).count();
         if omitted > 0 {
             let tests = counted(omitted, "test");
             self.notes.push(format!("only simulated: {tests}, which may still fail natively"));
         }
-        if let short @ 1.. = outcomes.iter().filter(|outcome| outcome.is_short_of_time).count() {
-            let tests = counted(short, "test");
+        if outcomes.iter().any(|outcome| outcome.is_short_of_time) {
+            let tests = match single().filter(|outcome| outcome.is_short_of_time).count() {
+                0 => "the tests together".to_owned(),
+                short => counted(short, "test"),
+            };
             self.notes.push(format!(
                 "short of time: {tests}, to which `--seeds 0..100` gives more seeds"
             ));

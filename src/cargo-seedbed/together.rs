@@ -107,10 +107,16 @@ pub fn lines(failure: &Trace) -> Vec<String> {
     let tests = plan::tests_of(&failure.plan);
     let names = listed_tests(&tests);
     let mut lines = vec![match (tests.len(), sharing.threads) {
-        (1, _) => format!("{names} fails even by itself, though under none of its own seeds"),
+        (1, _) => format!("{names} fails even by itself"),
         (_, 1) => format!("{names} clash if they run in this order in one process"),
         _ => format!("{names} clash if they run in one process"),
     }];
+    if let at_a_time @ 3.. = sharing.threads.min(tests.len()) {
+        lines.push(format!(
+            "{at_a_time} of them run at a time, as on a machine with so many cores: \
+             `RUST_TEST_THREADS` sets a limit"
+        ));
+    }
     if !failure.run.shared.is_empty() {
         lines.push(format!(
             "they share {}",

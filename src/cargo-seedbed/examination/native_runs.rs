@@ -94,7 +94,10 @@ impl Examination<'_> {
         native.omission = match Duration::from_micros(run.end) {
             _ if self.simulation.passing().is_none() => Some(Omission::MayNotEnd),
             _ if !run.changes.is_empty() => Some(Omission::ChangesFiles),
-            sleep if sleep >= budget.max(self.allowance.sleep_max) => Some(Omission::Sleeps),
+            // Threads that only poll take simulated time too, but hardly any real time.
+            sleep if run.usage.has_timer && sleep >= budget.max(self.allowance.sleep_max) => {
+                Some(Omission::Sleeps)
+            }
             _ => None,
         };
         if native.omission.is_some() {

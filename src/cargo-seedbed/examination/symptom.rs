@@ -6,6 +6,7 @@ use std::fmt::{self, Display};
 
 use seedbed_programs::harness::stacks::Stack;
 
+use crate::case::Id;
 use crate::kind::Trace;
 use crate::simulation::run::{ENDS, Run};
 
@@ -65,7 +66,7 @@ fn last_difference(recorded: &str, replay: &str) -> Option<String> {
 }
 
 /// What the failures of two tests must have in common, so that they are reported as one.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cause {
     /// How the process has ended; `None` if it hangs.
     ending: Option<Vec<String>>,
@@ -74,6 +75,17 @@ pub struct Cause {
     places: BTreeSet<String>,
     /// The message of the panic, if only its place is known. A helper may assert many things.
     message: Vec<String>,
+}
+
+impl Cause {
+    /// What a report says of a failure that shares this cause with that of the test `first`.
+    pub fn comparison_with(&self, first: &Id) -> String {
+        if self.message.is_empty() {
+            format!("it has the same cause as `{first}`")
+        } else {
+            format!("it has the same panic as `{first}`")
+        }
+    }
 }
 
 /// What tells one failure of a test from another.

@@ -15,7 +15,9 @@ use crate::simulation::plan::{self, Plan};
 
 /// A probe's delay is `REACH` times the bound.
 const REACH: Time = 4;
-/// A test gets one probe for each `SEEDS_PER_PROBE` seeds that it has had, up to `PROBES_MAX`.
+/// A test gets one probe for each `SEEDS_PER_PROBE` seeds that it has had, up to `PROBES_MAX`. With
+/// more than seed 0, it gets at least one for each of the `POINTS`, since its seeds may have ended
+/// before the first with a delay.
 const SEEDS_PER_PROBE: u64 = 5;
 const PROBES_MAX: u64 = 16;
 const POINTS: [DelayPoint; 4] =
@@ -29,7 +31,8 @@ pub fn probe<T: test::Test>(
     record: &dyn Fn(&Plan) -> Option<Trace<T>>,
 ) -> Option<Trace<T>> {
     let baseline = simulation.passing().filter(|_| simulation.observes_time())?;
-    let count = PROBES_MAX.min(seeds / SEEDS_PER_PROBE) as u32;
+    let least = if seeds > 1 { POINTS.len() as u64 } else { 0 };
+    let count = (seeds / SEEDS_PER_PROBE).clamp(least, PROBES_MAX) as u32;
     let events = (0..count).flat_map(|skips| POINTS.map(|point| (point, skips)));
     let events = events.filter(|(point, skips)| *skips < baseline.usage.passes_of(*point));
     let mut most = (REACH * simulation.max_delay) as u32;

@@ -27,6 +27,7 @@ use crate::host_files;
 use crate::options::{Limits, Variation};
 use crate::simulation::clock::{ClockFault, Unit};
 use crate::simulation::coverage::PROGRAM;
+use crate::simulation::draws::FEW_THREADS;
 use crate::simulation::machine::Record;
 use crate::simulation::plan::{self, Extra, Plan, StoredPlan};
 use crate::simulation::run::Run;
@@ -94,7 +95,17 @@ impl Test {
             if preempts {
                 points = simulation.covered(simulation.stage_of(seed))?.points.get(&PROGRAM);
             }
-            Trace::record(self, simulation, &simulation.plan_of_seed(seed, points))
+            let mut plan = simulation.plan_of_seed(seed, points);
+            let trace = Trace::record(self, simulation, &plan)?;
+            // Many sound tests together may need more memory than a run may have.
+            if let Some(sharing) = &mut plan.extra.sharing
+                && trace.run.exceeds_memory
+                && sharing.threads > FEW_THREADS
+            {
+                sharing.threads = FEW_THREADS;
+                return Trace::record(self, simulation, &plan);
+            }
+            Ok(trace)
         };
         let preempts = simulation.preempts(seed, simulation.has_threads(run));
         let trace = record(preempts)?;
@@ -299,6 +310,10 @@ impl test::Test for Test {
             _ if plan.preemptions.is_empty() => 0,
             _ => SEEDS_OF_RACE,
         }
+    }
+
+    fn neighbours(&self, simulation: &Simulation, plan: &Plan) -> Vec<Plan> {
+        simulation.neighbours_of(plan)
     }
 
     /// A boundary of the clock may do with a smaller unit.

@@ -18,7 +18,9 @@ pub fn without_harness<'a>(stdout: &'a str, name: Option<&str>) -> &'a str {
     let first_line = stdout.strip_prefix("\nrunning ").and_then(|rest| rest.split_once('\n'));
     let Some((_, text)) = first_line else { return stdout };
     let Some(name) = name else {
-        return text.rsplit_once("\nfailures:\n\nfailures:\n").map_or(text, |(own, _)| own);
+        // The first list has libtest's own words on a test that was to panic.
+        let text = text.rsplit_once("\nfailures:\n    ").map_or(text, |(own, _)| own);
+        return text.strip_suffix("\nfailures:\n").unwrap_or(text);
     };
     let text = text.strip_prefix(&format!("test {name} ... ")).unwrap_or(text);
     let end = format!("FAILED\n\nfailures:\n\nfailures:\n    {name}\n\ntest result: ");

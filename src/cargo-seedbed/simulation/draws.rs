@@ -16,10 +16,12 @@ const BOUNDARY_ONE_IN: u64 = 6;
 /// One in `REPETITION_ONE_IN` seeds of a test that reads a clock twice has two equal readings.
 const REPETITION_ONE_IN: u64 = 6;
 /// In a seed with delays, the preemptions get one part in `PREEMPTIONS_PART` of the bound. So do
-/// they among tests together, whose timing each test's own seeds have tried.
+/// they among tests together, where most preemptions hit a test that clashes with none.
 const PREEMPTIONS_PART: u64 = 8;
 /// The numbers of tests at a time, as on small and on large machines. Each entry is equally likely.
-const THREADS: [usize; 4] = [2, 8, 256, 256];
+const THREADS: [usize; 4] = [FEW_THREADS, 8, 256, 256];
+/// The number of tests at a time on the smallest machine.
+pub const FEW_THREADS: usize = 2;
 /// The odds of a switch before a system call among tests together. Each entry is equally likely.
 const SWITCH_ODDS: [Option<u32>; 4] = [None, Some(2), Some(2), Some(8)];
 /// The first seed that preempts tests together. The coverage of a whole binary is costly, and an
@@ -71,9 +73,11 @@ impl Simulation {
         (self.max_delay / PREEMPTIONS_PART).max(2 * SHORT_DELAY)
     }
 
-    /// Whether `seed` runs on a slow machine. A test with threads needs most seeds for its races.
+    /// Whether `seed` runs on a slow machine. Threads need most seeds for their races.
     fn is_slow(&self, seed: u64) -> bool {
-        if self.has_threads(&self.baseline.run) {
+        if self.case.id.is_together {
+            self.observes_time() && !self.is_sequential() && seed % 3 == 2
+        } else if self.has_threads(&self.baseline.run) {
             seed % 3 == 2
         } else {
             self.observes_time() && seed % 2 == 1
@@ -88,9 +92,6 @@ impl Simulation {
             Some(points) => self.preempted_plan(seed, points),
             None => self.plain_plan(seed),
         };
-        if self.case.id.is_together {
-            return plan;
-        }
         let usage = &self.baseline.run.usage;
         if is_slow {
             let spent: Time =
@@ -101,6 +102,9 @@ impl Simulation {
                 &mut plan,
                 delays::draw(self.max_delay - spent, &mut passes, random),
             );
+        }
+        if self.case.id.is_together {
+            return plan;
         }
         let random = &mut Random::new(seed, "clock faults");
         if random.one_in(BOUNDARY_ONE_IN) && usage.wall_readings > 0 {

@@ -273,6 +273,8 @@ impl<'a> Machine<'a> {
             if self.is_overdue(&run) { Ok(ControlFlow::Break(())) } else { GO_ON }
         })?;
         run.denied = ending.denied;
+        run.exceeds_memory =
+            matches!(ending.failure, Some(Failure::MemoryLimit(_) | Failure::Starvation(_)));
         let is_blocked = ending.failure.is_none() && run.end > last_activity + NETWORK_TIMEOUT_MAX;
         if is_blocked && plan.extra.revision.behaviours().blocked_run_ends_at_last_activity {
             run.end = last_activity;

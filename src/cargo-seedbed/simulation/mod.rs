@@ -5,8 +5,9 @@
 
 pub mod clock;
 pub mod coverage;
-mod draws;
+pub mod draws;
 pub mod machine;
+pub mod neighbours;
 pub mod plan;
 pub mod revision;
 pub mod run;

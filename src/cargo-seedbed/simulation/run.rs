@@ -30,6 +30,9 @@ pub struct Run {
     /// Whether the run was ended for its length, although its threads might have gone on.
     #[serde(skip)]
     pub is_given_up: bool,
+    /// Whether the run was ended for its use of memory.
+    #[serde(skip)]
+    pub exceeds_memory: bool,
     /// Whether the process has exited with 0, but its harness has not run the test to its end.
     #[serde(skip)]
     pub lacks_evidence: bool,

@@ -91,10 +91,13 @@ fn main() -> ExitCode {
         native::a_native_run_that_waits_for_a_server_may_restore_its_file,
         reports::a_blocked_run_has_its_stacks_and_is_not_said_to_sleep,
         timing::a_report_names_the_least_delay_and_its_place,
+        timing::a_test_with_few_seeds_still_gets_its_first_delays,
+        timing::a_kept_trace_finds_its_event_after_an_edit_has_added_others,
         timing::seeds_go_to_the_tests_where_they_can_pay,
         timing::a_failure_is_brief_and_its_cause_is_reported_once,
         together::a_clash_shrinks_to_its_tests_and_names_what_they_share,
         together::a_race_between_tests_is_found_and_kept,
+        together::a_clash_may_need_a_delay,
         together::tests_together_have_their_own_limits,
         verdicts::no_simulated_run_sees_what_a_native_run_edits,
     ];

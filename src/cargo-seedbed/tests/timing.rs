@@ -61,6 +61,29 @@ pub fn a_report_names_the_least_delay_and_its_place() {
     bounded.expect(0, &["of 2 ms, it fails if this sleep ends 3 ms late: at lib.rs:67"]);
 }
 
+pub fn a_test_with_few_seeds_still_gets_its_first_delays() {
+    let line = format!("{TEST} --no-native --seeds 0..2 slow_thread");
+    project().run(&line).expect(1, &["FLAKY", "seed 0 with a delay"]);
+}
+
+pub fn a_kept_trace_finds_its_event_after_an_edit_has_added_others() {
+    let project = project();
+    let tests = "-- slow_sleep random_ids random_end";
+    project
+        .run(&format!("{TEST} --no-native --seeds 0..40 --keep {tests}"))
+        .expect(1, &["3 flaky"]);
+    let mut edited = project.read("lib.rs");
+    for name in ["slow_sleep", "random_ids_from_the_clock", "random_end_of_a_minute"] {
+        let head = format!("fn {name}() {{");
+        let pause = "thread::sleep(Duration::from_millis(1)); black_box(since_1970());";
+        edited = edited.replace(&head, &format!("{head} {}", pause.repeat(3)));
+    }
+    project.write("lib.rs", &edited);
+    let line = format!("{TEST} --no-native --seeds 0 {tests}");
+    project.run(&line).expect(1, &["3 failed by a trace"]);
+    project.run(&format!("FIXED=1 {line}")).expect(0, &["3 passed"]);
+}
+
 pub fn only_a_delay_within_the_bound_makes_a_test_flaky() {
     let project = project();
     let line = format!("{TEST} --no-native --seeds 0..20 patient");

@@ -34,8 +34,9 @@ pub fn a_clash_shrinks_to_its_tests_and_names_what_they_share() {
         let replay = of_group(&found, "/failure/replay");
         project.run(replay.as_str().unwrap()).expect(1, &["REPRODUCED", line]);
     }
-    let fixed =
-        project.run(&format!("FIXED=1 {TEST} --json --seeds 0..9 -- --skip broken --skip long_"));
+    let fixed = project.run(&format!(
+        "FIXED=1 {TEST} --json --seeds 0..9 -- --skip broken --skip long_ --skip large"
+    ));
     assert_eq!(of_group(&fixed.expect(0, &[]), "/seeds"), 9);
 }
 
@@ -86,9 +87,18 @@ pub fn a_race_between_tests_is_found_and_kept() {
     project.run(&replay).expect(3, &["one of its tests no longer exists"]);
 }
 
+pub fn a_clash_may_need_a_delay() {
+    let project = project();
+    let line = format!("{TEST} --seeds 0..60 late_");
+    project.run(&line).expect(1, &["`late_a` and `late_z` clash", " ms late", "fixture::late_a"]);
+    project.run(&format!("FIXED=1 {line}")).expect(0, &["together: 1 passed"]);
+}
+
 pub fn tests_together_have_their_own_limits() {
     let project = project();
     project.run(&format!("{TEST} --seeds 0..6 descriptors")).expect(0, &["together: 1 passed"]);
+    let large = format!("{TEST} --seeds 0..4 --memory 150M large::");
+    project.run(&large).expect(0, &["together: 1 passed"]);
     let note = "not run together, as too long or not passing alone: `long_sleep` of fixture";
     project.run(&format!("{TEST} --seeds 0 -- long_sleep idle::a")).expect(0, &[note]);
 }

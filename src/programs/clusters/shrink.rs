@@ -1,5 +1,7 @@
 //! What shrinking needs to know of a cluster: the size of a trace, and its own candidates.
 
+use seedbed_supervisor::Preemption;
+
 use super::Trace;
 use super::cluster::Cluster;
 use super::plan::{Plan, PlannedCall};
@@ -14,8 +16,11 @@ pub fn size(Trace { plan, run, .. }: &Trace) -> Size {
         (Measure::Clients, plan.extra.clients.len()),
         (Measure::Microseconds, run.end as usize),
     ]);
-    if !plan.preemptions.is_empty() {
-        size.insert(Measure::Preemptions, run.preemptions().count());
+    for (measure, is_delay) in [(Measure::Preemptions, false), (Measure::Delays, true)] {
+        let counts = |it: &Preemption| it.delay_point.is_some() == is_delay;
+        if plan.preemptions.iter().any(|planned| counts(&planned.preemption)) {
+            size.insert(measure, run.preemptions().filter(|it| counts(it)).count());
+        }
     }
     size
 }

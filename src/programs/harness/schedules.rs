@@ -9,6 +9,7 @@
 
 use std::ops::{ControlFlow, Range};
 
+use seedbed_supervisor::Preemption;
 use seedbed_support::digest::digest_of;
 use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
@@ -54,6 +55,13 @@ fn with_seed<T: Test>(plan: &PlanOf<T>, seed: u64) -> PlanOf<T> {
     })
 }
 
+/// Prolongs a delay a little. Shrinking has left no time to spare, and an edit shifts the timing.
+fn add_spare_time(preemption: &mut Preemption) {
+    if preemption.delay_point.is_some() {
+        preemption.delay = preemption.delay.saturating_add(preemption.delay / 10 + SPARE_DELAY);
+    }
+}
+
 impl<T: Test> Replayer<'_, T> {
     /// The plan under the schedule `number`. Schedule 0 is the plan's own, as far as the programs
     /// still have its preemption points.
@@ -78,10 +86,8 @@ impl<T: Test> Replayer<'_, T> {
                     points.draw_similar(site, random).or_else(|| Some(site.clone()))
                 };
             }
-            // Shrinking has left no time to spare, and an edit shifts the timing.
-            if number > 0 && preemption.delay_point.is_some() {
-                preemption.delay =
-                    preemption.delay.saturating_add(preemption.delay / 10 + SPARE_DELAY);
+            if number > 0 {
+                add_spare_time(preemption);
             }
             // After an edit, threads may pass the point more or less often.
             if number % 2 == 1 {
@@ -129,20 +135,25 @@ impl<T: Test> Replayer<'_, T> {
         Ok(Trace { from: format!("schedule {number}{}", origin.unwrap_or_default()), ..trace })
     }
 
-    /// Runs the plan of `failure` under the schedules `numbers`, and passes each trace to `take` in
-    /// their order. An interrupt ends this early.
+    /// Runs the plan of `failure` under the schedules `numbers` and then its `neighbours`, and
+    /// passes each trace to `take` in their order. An interrupt ends this early.
     fn run(
         &self,
         failure: &Trace<T>,
         numbers: Range<u32>,
+        neighbours: &[PlanOf<T>],
         take: &mut dyn FnMut(Trace<T>) -> ControlFlow<()>,
     ) -> Result<(), String> {
         let run = |index: usize| {
             let number = numbers.start + index as u32;
-            self.record(failure, &self.schedule(failure, number)?, number)
+            match number.checked_sub(numbers.end) {
+                Some(neighbour) => self.record(failure, &neighbours[neighbour as usize], number),
+                None => self.record(failure, &self.schedule(failure, number)?, number),
+            }
         };
+        let count = numbers.len() + neighbours.len();
         let mut error = None;
-        in_order(self.jobs, numbers.len(), &Progress::hidden(), run, |result| match result {
+        in_order(self.jobs, count, &Progress::hidden(), run, |result| match result {
             Ok(trace) => take(trace).is_continue(),
             Err(reason) => {
                 error = Some(reason);
@@ -155,7 +166,7 @@ impl<T: Test> Replayer<'_, T> {
     /// Measures under how many other schedules the plan of `failure` violates any property.
     pub fn failure_rate(&self, failure: &Trace<T>) -> Result<FailureRate, String> {
         let mut failure_rate = FailureRate::default();
-        self.run(failure, 1..1 + MEASURED, &mut |trace| {
+        self.run(failure, 1..1 + MEASURED, &[], &mut |trace| {
             failure_rate.schedules += 1;
             failure_rate.failures += u32::from(trace.property().is_some());
             ControlFlow::Continue(())
@@ -201,7 +212,10 @@ impl<T: Test> Replayer<'_, T> {
             (trace.has_failed(), has_evidence, trace.plan.aims.faults.len(), has_all_faults)
         };
         let mut best: Option<Trace<T>> = None;
-        self.run(saved, 0..schedules + 1, &mut |trace| {
+        let mut spare = self.schedule(saved, 0)?;
+        spare.preemptions.iter_mut().for_each(|planned| add_spare_time(&mut planned.preemption));
+        let neighbours = self.test.neighbours(self.programs, &spare);
+        self.run(saved, 0..schedules + 1, &neighbours, &mut |trace| {
             let has_failed = trace.has_failed();
             if Some(rank(&trace)) > best.as_ref().map(rank) {
                 best = Some(trace);
@@ -213,6 +227,7 @@ impl<T: Test> Replayer<'_, T> {
             trace.verdict = Verdict::incomplete("interrupted");
         }
         self.judge_replay(&mut trace, saved);
+        let schedules = schedules + neighbours.len() as u32;
         Ok(Search { trace, schedules, has_lost_preemption: for_lost.is_some() })
     }
 

@@ -63,6 +63,7 @@ pub enum Measure {
     Clients,
     Tests,
     Preemptions,
+    Delays,
     Microseconds,
 }
 
@@ -86,6 +87,7 @@ impl Measure {
             Measure::Clients => "client",
             Measure::Tests => "test",
             Measure::Preemptions => "preemption",
+            Measure::Delays => "delay",
             Measure::Microseconds => {
                 let before = time::in_seconds(before as Time);
                 let after = time::in_seconds(after as Time);

@@ -186,6 +186,12 @@ pub trait Test: Sized + Sync {
         if plan.preemptions.is_empty() { 0 } else { SEEDS_OF_RACE }
     }
 
+    /// The variants of a saved `plan` that a replay tries after its schedules, because an edit may
+    /// have changed the numbers of the events that the plan names.
+    fn neighbours(&self, _: &Self::Programs, _plan: &PlanOf<Self>) -> Vec<PlanOf<Self>> {
+        Vec::new()
+    }
+
     /// The candidates of a pass for the `best` trace so far, the most promising first.
     fn candidates(&self, _: OwnPass, _best: &Trace<Self>) -> Vec<PlanOf<Self>> {
         Vec::new()
