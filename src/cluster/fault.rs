@@ -19,8 +19,10 @@ pub enum Fault {
     Crash,
     /// A server's machine goes silent, and loses some of what was not synced.
     PowerLoss,
-    /// A write or a sync of a server fails, once or for a while. The server may then refuse, exit
-    /// or panic, but must not acknowledge what it loses. The fault ends with a crash and a restart.
+    /// A server fails to create, open, read, write, sync or rename a file, once or for a while. It
+    /// may then refuse, exit or panic, but must not acknowledge what it loses. The fault ends with
+    /// a crash and a restart, unless the cluster
+    /// [`survives_disk_errors`](crate::Cluster::survives_disk_errors).
     DiskError,
     /// The wall clocks of the servers are off by up to a second.
     ClockSkew,

@@ -1,4 +1,5 @@
-//! Points: the system calls that change a file, sync or send, before which a fault can strike.
+//! Points: the system calls that change a file, sync or send, before which a fault can strike. An
+//! observer can also ask for those that open or read a file.
 //!
 //! This is the interface for `seedbed-programs`, and it is not stable.
 
@@ -37,11 +38,15 @@ pub enum CallKind {
     Send,
     /// The call is `sync_file_range`, which makes nothing durable. Only crash tests list it.
     SyncFileRange,
+    /// The call opens a regular file that exists.
+    Open,
+    /// The call reads from a regular file.
+    Read,
 }
 
 impl CallKind {
     /// The kinds of call at which a fault can strike a server.
-    pub const ALL: [CallKind; 12] = [
+    pub const ALL: [CallKind; 14] = [
         CallKind::Create,
         CallKind::Write,
         CallKind::Truncate,
@@ -54,15 +59,22 @@ impl CallKind {
         CallKind::Setxattr,
         CallKind::Sync,
         CallKind::Send,
+        CallKind::Open,
+        CallKind::Read,
     ];
+
+    /// Whether the call changes nothing. Only a disk error strikes at such a call.
+    pub fn only_reads(self) -> bool {
+        matches!(self, CallKind::Open | CallKind::Read)
+    }
 
     /// Whether the call changes only an attribute of a file, which no power loss undoes.
     pub fn changes_attribute(self) -> bool {
         matches!(self, CallKind::Chmod | CallKind::Chown | CallKind::Touch | CallKind::Setxattr)
     }
 
-    /// Whether a disk error can hit some calls of this kind.
-    pub fn can_fail(self) -> bool {
+    /// Whether calls of this kind store data: a write, an `fallocate` or a sync.
+    pub fn stores_data(self) -> bool {
         matches!(self, CallKind::Write | CallKind::Allocate | CallKind::Sync)
     }
 
@@ -82,6 +94,8 @@ impl CallKind {
             CallKind::Sync => "sync",
             CallKind::Send => "send",
             CallKind::SyncFileRange => "sync_file_range",
+            CallKind::Open => "open",
+            CallKind::Read => "read",
         }
     }
 }
@@ -101,9 +115,9 @@ pub struct Point {
 }
 
 impl Point {
-    /// Whether a disk error can hit the call. None hits `sync`, which has no result.
-    pub fn can_fail(&self) -> bool {
-        self.kind.can_fail() && self.path.is_some()
+    /// Whether the call stores data, and can report that it has failed. `sync` has no result.
+    pub fn can_fail_to_store(&self) -> bool {
+        self.kind.stores_data() && self.path.is_some()
     }
 }
 
@@ -128,7 +142,7 @@ pub struct Extent {
     pub short_length: Option<u64>,
 }
 
-/// The error with which a disk fails a write or a sync.
+/// The error with which a disk fails a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DiskError {
@@ -151,8 +165,8 @@ pub enum Decision {
     Proceed,
     /// The step ends before the call. A further step would begin with that call.
     Stop,
-    /// The call fails. A write then changes nothing. After a sync, the pages that it was to write
-    /// count as clean, although some or all of them have not reached the disk.
+    /// The call fails, and changes nothing. But after a sync, the pages that it was to write count
+    /// as clean, although some or all of them have not reached the disk.
     Fail(DiskError),
     /// The write stores only so many bytes, and returns that number.
     Shorten(u64),
@@ -163,4 +177,9 @@ pub trait Observer {
     /// Decides what happens at `point`, which the program has reached. `extent` looks up the bytes
     /// of the call, which takes some system calls.
     fn decide(&self, point: &Point, extent: &dyn Fn() -> Option<Extent>) -> Decision;
+
+    /// Whether the calls that [only read](CallKind::only_reads) are points too.
+    fn observes_reads(&self) -> bool {
+        false
+    }
 }

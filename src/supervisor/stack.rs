@@ -61,7 +61,7 @@ pub enum Awaited {
     Signal,
     /// The end of a child process, or its `exec` after a `vfork`.
     Child,
-    /// The end of a sync.
+    /// The end of a sync, or of asynchronous I/O.
     Disk,
     /// The acknowledgement of all that a socket has sent.
     Acknowledgement,

@@ -140,6 +140,12 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.file.starvation = Some(time.as_secs_f64()))
     }
 
+    /// Lets half of the [disk errors](Fault::DiskError) end without a restart. A server that has
+    /// not exited must then serve its clients again by itself.
+    pub fn survives_disk_errors(self) -> Self {
+        self.with(|it| it.file.survives_disk_errors = true)
+    }
+
     /// Makes the servers, or a single node, slow machines. Their sleeps and timeouts may end late,
     /// their threads and children may start late or stall, and their work may take time. The delays
     /// that come with one step take at most `time` together: from 1 ms to a quarter of the step

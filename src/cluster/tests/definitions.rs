@@ -78,6 +78,7 @@ fn everything() -> Cluster {
         .step_timeout(16 * SECOND)
         .may_stay_unavailable()
         .each_takes_writes()
+        .survives_disk_errors()
         .cpu_limit(17 * SECOND)
         .memory_limit(18 << 20)
 }
@@ -197,6 +198,7 @@ fn an_error_names_neither_a_file_nor_a_flag() {
         (plain().partition_kinds([PartitionKind::Ring]), "without `Fault::Partition`"),
         (plain().long_faults(true), "`long_faults` has no effect"),
         (plain().each_takes_writes(), "`each_takes_writes` has no effect"),
+        (plain().survives_disk_errors(), "`survives_disk_errors` has no effect"),
         (plain().spare("s9"), "`spare`: there is no node `s9`"),
         (plain().spare_point("nowhere"), "`spare_point`: `nowhere` names no point"),
         (plain().crash_stop("s1"), "`crash_stop` has no effect"),

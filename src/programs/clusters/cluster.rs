@@ -61,6 +61,8 @@ pub struct Cluster {
     pub may_stay_unavailable: bool,
     /// Whether each client's final writes must be served, and not only those of one.
     pub each_takes_writes: bool,
+    /// Whether some disk errors end without a restart.
+    pub survives_disk_errors: bool,
     /// The number of servers that may stay down for good, while all clients must still be served.
     pub may_stay_down: usize,
     pub date: Date,
@@ -316,6 +318,7 @@ impl Cluster {
             has_one_file_system: file.one_file_system,
             may_stay_unavailable: file.may_stay_unavailable,
             each_takes_writes: file.each_takes_writes,
+            survives_disk_errors: file.survives_disk_errors,
             may_stay_down: file.may_stay_down.map_or(0, usize::from),
             date: date(file)?,
             nodes,

@@ -59,6 +59,8 @@ enum Gap<'a> {
     },
     Leader,
     Fault(Nemesis),
+    /// A disk error that ends without a restart.
+    ErrorWithoutRestart,
     /// The delays of a slow machine.
     Delay,
     /// One of the user's several faults, by its name.
@@ -81,6 +83,8 @@ impl Gap<'_> {
             Some(Gap::Leader)
         } else if let Some(kind) = settings.nemesis.iter().find(|it| !totals.has_tested(**it)) {
             Some(Gap::Fault(*kind))
+        } else if totals.statistics.errors_without_restart == Some(0) {
+            Some(Gap::ErrorWithoutRestart)
         } else if totals.statistics.delays == Some(0) {
             Some(Gap::Delay)
         } else if let Some((name, _)) = custom_faults.iter().find(|(_, runs)| **runs == 0) {
@@ -116,6 +120,10 @@ impl Gap<'_> {
                 name_of(kind),
                 front_end
                     .spell(". Only `faulty-links` or `beside` exposes the link of a client", "")
+            ),
+            Gap::ErrorWithoutRestart => format!(
+                "no disk error has ended without a restart: `{}` needs more seeds",
+                front_end.name(Setting::SurvivesDiskErrors)
             ),
             Gap::Delay => "`max_delay` has delayed no thread: it needs more seeds".to_owned(),
             Gap::CustomFault(name) => {

@@ -54,9 +54,11 @@ pub enum Fault {
     /// A fault that hits the server which is the leader when the fault begins. Only a plan has such
     /// a fault, and a run records what it has become.
     AtLeader(LeaderFault),
-    /// A write or a sync of this node has failed. The fault ends with a crash and a restart. Only a
+    /// A call on a file of this node has failed. The fault ends with a crash and a restart. Only a
     /// run has such a fault, since it is aimed at a point.
     DiskError(usize),
+    /// A disk error at whose end the node is restarted only if it has exited.
+    DiskErrorWithoutRestart(usize),
     /// A server gets SIGTERM, and stays down until the fault ends. Only a script has such a fault.
     Stop(usize),
 }
@@ -149,7 +151,7 @@ impl Fault {
             Fault::Pause(_) | Fault::AtLeader(LeaderFault::Pause) => Nemesis::Pause,
             Fault::Crash(_) | Fault::AtLeader(LeaderFault::Crash) => Nemesis::Crash,
             Fault::PowerLoss(_) | Fault::AtLeader(LeaderFault::PowerLoss) => Nemesis::PowerLoss,
-            Fault::DiskError(_) => Nemesis::DiskError,
+            Fault::DiskError(_) | Fault::DiskErrorWithoutRestart(_) => Nemesis::DiskError,
             Fault::ClockSkew { .. } => Nemesis::ClockSkew,
             Fault::ClockJump { .. } => Nemesis::ClockJump,
             Fault::Command { .. } | Fault::Stop(_) | Fault::AtLeader(LeaderFault::Command(_)) => {
@@ -176,6 +178,7 @@ impl Fault {
             | Fault::Crash(node)
             | Fault::PowerLoss(node)
             | Fault::DiskError(node)
+            | Fault::DiskErrorWithoutRestart(node)
             | Fault::Stop(node)
             | Fault::Command { node, .. }
             | Fault::ClockSkew { node, .. }
@@ -198,7 +201,9 @@ impl Fault {
             Fault::Crash(node) => format!("{} crashes", cluster.name_of(node)),
             Fault::Stop(node) => format!("{} gets SIGTERM", cluster.name_of(node)),
             Fault::PowerLoss(node) => format!("{} loses power", cluster.name_of(node)),
-            Fault::DiskError(node) => format!("{}'s disk fails", cluster.name_of(node)),
+            Fault::DiskError(node) | Fault::DiskErrorWithoutRestart(node) => {
+                format!("{}'s disk fails", cluster.name_of(node))
+            }
             Fault::ClockSkew { node, milliseconds } | Fault::ClockJump { node, milliseconds } => {
                 let seconds = f64::from(milliseconds) / 1e3;
                 format!("{}'s clock is off by {seconds:+.3} s", cluster.name_of(node))
@@ -239,6 +244,9 @@ impl Fault {
             Fault::Command { index, .. } => format!("`{}` ends", cluster.tasks.faults[index].name),
             Fault::DiskError(node) => {
                 format!("{} is killed, and its disk works again", cluster.name_of(node))
+            }
+            Fault::DiskErrorWithoutRestart(node) => {
+                format!("{}'s disk works again", cluster.name_of(node))
             }
             Fault::Crash(_)
             | Fault::Stop(_)

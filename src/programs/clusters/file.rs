@@ -34,6 +34,9 @@ pub struct File {
     /// Whether each client's final writes must be served, and not only those of one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub each_takes_writes: bool,
+    /// Whether some disk errors end without a restart, after which the server must serve again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub survives_disk_errors: bool,
     /// The number of servers that may stay down for good, while all clients must still be served.
     pub may_stay_down: Option<u16>,
     /// The date of the nodes' wall clocks when a run begins.

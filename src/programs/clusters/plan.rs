@@ -86,6 +86,7 @@ impl Plan {
             seed: self.seed,
             nodes: cluster.targets.restarted_nodes(),
             spared: cluster.targets.spared_points.clone(),
+            survives_disk_errors: cluster.survives_disk_errors,
             duration: self.duration,
             call_times: self.calls.iter().map(|call| call.time).collect(),
             random_faults: self.faults.iter().map(|it| (it.fault.kind(), period(it))).collect(),
@@ -192,7 +193,7 @@ impl Plan {
             }
             calls.push(PlannedCall { time, client: clients[random.index(clients.len())], request });
             let gap = random.below(time::from_seconds(2.0 / settings.rate));
-            time = long_faults::next_call(&inserted, time, gap);
+            time = long_faults::next_call(&inserted, seed, time, gap);
         }
         form_bursts(&mut calls, cluster, seed);
         let mut latency = None;

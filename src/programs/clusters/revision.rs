@@ -3,6 +3,8 @@
 use seedbed_supervisor::Rules;
 use serde::{Deserialize, Serialize};
 
+use crate::harness::aim::ErrorRules;
+
 /// A revision of the rules by which clusters are run and judged. New runs have the latest revision,
 /// and a stored trace keeps its own. Only [`Revision::behaviours`] compares revisions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -53,8 +55,8 @@ pub struct Behaviours {
     pub power_loss_covers_mappings: bool,
     /// A disk writes sectors back in any order.
     pub has_sector_writeback: bool,
-    /// A disk cuts a write short when it fills up, and `sync` never fails.
-    pub has_linux_disk_errors: bool,
+    /// Which calls a disk error can hit, and how.
+    pub disk_errors: ErrorRules,
     /// A disk does not report the files in memory as being outside the node's folder.
     pub disk_ignores_files_in_memory: bool,
 
@@ -101,6 +103,10 @@ impl Revision {
                 Revision::LongFaults => Rules::V5,
                 Revision::SeparateTmp => Rules::V6,
             },
+            disk_errors: ErrorRules {
+                are_as_on_linux: self >= Revision::LongFaults,
+                hit_names_and_reads: self >= Revision::SeparateTmp,
+            },
             revision_of_setups: self.max(Revision::LongFaults),
 
             has_private_files: self >= Revision::Recovery,
@@ -120,7 +126,6 @@ impl Revision {
             one_round_lacks_jitter: self >= Revision::LongFaults,
             strips_colours: self >= Revision::LongFaults,
             has_sector_writeback: self >= Revision::LongFaults,
-            has_linux_disk_errors: self >= Revision::LongFaults,
             disk_ignores_files_in_memory: self >= Revision::LongFaults,
             has_final_cas_and_dequeue: self >= Revision::LongFaults,
             awaits_backoff: self >= Revision::LongFaults,

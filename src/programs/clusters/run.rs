@@ -17,6 +17,7 @@ use super::traffic::Traffic;
 use crate::harness::aim::Hit;
 use crate::harness::long_faults::{LENGTHS, LongestFaults};
 use crate::harness::points::RunPoints;
+use crate::harness::settings::Nemesis;
 use crate::harness::stacks::Stacks;
 use crate::harness::time::Time;
 use crate::harness::verdict::Outcome;
@@ -337,8 +338,8 @@ impl Call {
 
 impl Run {
     /// The faults whose effects a call could show. Such a fault has hit a node or a packet, and a
-    /// call has succeeded that began after the fault did, or after the restart if the fault kills a
-    /// node that restarts. The faults of the script are left out. If only a script checks the run,
+    /// call has succeeded that began after the fault did, or after its end if it is a disk error or
+    /// kills a node that restarts. The faults of the script are left out. If only a script checks the run,
     /// the fault must also come between its start and its last answer.
     pub fn tested_faults(&self) -> Vec<&Fault> {
         let successes = self.calls.iter().filter(|call| call.has_succeeded());
@@ -346,7 +347,7 @@ impl Run {
         let mut tested = Vec::new();
         for (index, begin) in self.events.iter().enumerate() {
             let Event::FaultBegins(fault) = &begin.event else { continue };
-            let since = if fault.kills()
+            let since = if (fault.kills() || fault.kind() == Nemesis::DiskError)
                 && let Some(end) = self.end_of_fault(index)
             {
                 end

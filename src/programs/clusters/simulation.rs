@@ -188,8 +188,9 @@ impl<'a> Simulation<'a> {
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
-            aimer: Aimer::new(&plan.aims, || plan.scope(&test.cluster, &test.settings))
-                .with_linux_errors(test.behaviours().has_linux_disk_errors),
+            aimer: Aimer::new(&plan.aims, test.behaviours().disk_errors, || {
+                plan.scope(&test.cluster, &test.settings)
+            }),
             next_unplanned_index: plan.faults.len(),
             scripted: Vec::new(),
             published: Published::default(),

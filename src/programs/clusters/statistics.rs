@@ -162,6 +162,10 @@ pub struct Statistics {
     /// The number of delays that have happened; `None` unless the test has a slow machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delays: Option<u64>,
+    /// The number of disk errors without a restart that the runs which hold have tested; `None`
+    /// unless the test has such errors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub errors_without_restart: Option<u64>,
     /// Whether the preemptions come from a coverage run that has not followed all code.
     #[serde(default)]
     pub is_coverage_partial: bool,
@@ -192,14 +196,10 @@ pub struct Statistics {
     /// The number of runs that have checked the recovery. Those of an older shard have not.
     #[serde(default)]
     pub runs_with_recovery: u64,
-    /// The number of runs in which the cluster has decided whether `/tmp` is another file system.
-    /// In those of an older shard, it never was.
+    /// The number of runs under the rules that follow seedbed 0.3.0. Those of an older shard had no
+    /// separate `/tmp`, and milder long faults and disk errors. Any upgrade has counted in them.
     #[serde(default)]
     pub runs_with_tmp_setting: u64,
-    /// The number of runs in which an upgrade has counted only if it has served. In those of an
-    /// older shard, any upgrade has counted.
-    #[serde(default)]
-    pub runs_with_upgrade_check: u64,
 }
 
 impl AddAssign for Statistics {
@@ -213,6 +213,9 @@ impl AddAssign for Statistics {
         if let Some(delays) = next.delays {
             add(self.delays.get_or_insert(0), delays);
         }
+        if let Some(errors) = next.errors_without_restart {
+            add(self.errors_without_restart.get_or_insert(0), errors);
+        }
         self.is_coverage_partial = self.is_coverage_partial || next.is_coverage_partial;
         for (message, runs) in next.assertions {
             add(self.assertions.entry(message).or_default(), runs);
@@ -222,7 +225,6 @@ impl AddAssign for Statistics {
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         add(&mut self.runs_with_tmp_setting, next.runs_with_tmp_setting);
-        add(&mut self.runs_with_upgrade_check, next.runs_with_upgrade_check);
         add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
         self.longest_faults.add(next.longest_faults);
@@ -264,12 +266,12 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
             && test.covered(commands, test.stage_of(plan.seed)).is_ok_and(|it| it.is_partial),
         preemptions: run.preemptions().count() as u64 - delays,
         delays: test.cluster.max_delay.and(Some(delays)),
+        errors_without_restart: test.cluster.survives_disk_errors.then_some(0),
         incidents: Incidents::of_run(test, trace),
         aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
         scripted: run.scripted.len() as u64,
         runs_with_recovery: 1,
         runs_with_tmp_setting: 1,
-        runs_with_upgrade_check: 1,
         runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),
         ..Statistics::default()
     };
@@ -280,12 +282,17 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         ..Totals::of_verdict(plan.seed, verdict)
     };
     run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
-    run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
+    let tested_faults = run.tested_faults();
+    tested_faults.iter().for_each(|fault| totals.count_fault(fault.kind()));
     totals.count_points(&run.points.0);
     if *verdict == Verdict::Holds {
         statistics.longest_faults = run.longest_faults(&test.cluster);
         statistics.longest_fault = statistics.longest_faults.of_any_kind();
         statistics.custom_faults = custom_faults(test, trace);
+        if let Some(errors) = &mut statistics.errors_without_restart {
+            let has_no_restart = |it: &&&Fault| matches!(it, Fault::DiskErrorWithoutRestart(_));
+            *errors = tested_faults.iter().filter(has_no_restart).count() as u64;
+        }
     }
     for (message, is_tested) in &run.assertions {
         statistics.assertions.insert(message.clone(), totals.evaluated * u64::from(*is_tested));

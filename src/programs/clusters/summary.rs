@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::Summary;
 use super::statistics::{Incident, Occurrences, Statistics};
+use crate::harness::front_end::Setting;
 use crate::harness::long_faults::LENGTHS;
 use crate::harness::settings::{Nemesis, Settings, name_of};
 use crate::harness::time;
@@ -73,17 +74,9 @@ pub fn warnings(summary: &Summary) -> Vec<String> {
     // The runs without the check of the recovery are not named twice.
     if let stale @ 1.. = runs_with_recovery.saturating_sub(runs_with_tmp_setting) {
         warnings.push(format!(
-            "an earlier seedbed has made {} with `/tmp` on the file system of each node's folder: \
-             run those shards again",
-            counted(stale, "run")
-        ));
-    }
-    if !totals.statistics.incidents.of(Incident::Upgraded).is_empty()
-        && let stale @ 1.. = totals.runs().saturating_sub(totals.statistics.runs_with_upgrade_check)
-    {
-        warnings.push(format!(
-            "an earlier seedbed has made {}, and has not checked that an upgraded server serves: \
-             run those shards again",
+            "an earlier seedbed has made {} with `/tmp` on the file system of each node's folder, \
+             and with milder rules for long faults, disk errors and upgrades: run those shards \
+             again",
             counted(stale, "run")
         ));
     }
@@ -122,6 +115,12 @@ pub fn notes(summary: &Summary) -> Vec<String> {
                     call must succeed after it";
         notes.push(note.to_owned());
     }
+    if totals.has_tested(Nemesis::DiskError) && counts.errors_without_restart.is_none() {
+        notes.push(format!(
+            "each disk error has ended with a restart: `{}` also tests the recovery without one",
+            summary.front_end.name(Setting::SurvivesDiskErrors)
+        ));
+    }
     let untested = counts.assertions.iter().filter(|(_, runs)| **runs == 0);
     let untested = Vec::from_iter(untested.map(|(message, _)| format!("\"{message}\"")));
     if !untested.is_empty() {
@@ -150,6 +149,9 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
     let mut faults = Vec::from_iter(faults);
     if aimed > 0 {
         faults.push(format!("{aimed} aimed at the leader"));
+    }
+    if let Some(errors) = totals.statistics.errors_without_restart {
+        faults.push(format!("{} without a restart", counted(errors, "disk error")));
     }
     if scripted > 0 {
         faults.push(format!("{scripted} of the script"));

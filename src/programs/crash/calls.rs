@@ -100,7 +100,7 @@ impl CallLog {
 
     fn outcome_of(&self, call: &Call) -> Option<Outcome> {
         let Injection { index, error, .. } = self.injection?;
-        if !call.point.can_fail() {
+        if !call.point.can_fail_to_store() {
             return None;
         }
         let mut short_write = self.short_write.borrow_mut();

@@ -130,7 +130,7 @@ impl States<'_> {
         let mut all = Vec::new();
         for (index, (call, key)) in calls.iter().zip(calls::keys(calls)).enumerate() {
             let is_tried = self.workload.test.has_disk_errors && self.moments.contains(&index);
-            if is_tried && call.point.can_fail() {
+            if is_tried && call.point.can_fail_to_store() {
                 let is_first = seen.insert(key);
                 all.push(Injection { index, error: DiskError::Eio, is_first });
                 if call.point.kind != CallKind::Sync && (is_first || call.short_length().is_some())

@@ -19,11 +19,11 @@ use super::period::{Period, PlannedFault};
 use super::points::{CrashPoint, Pattern};
 use super::settings::{Nemesis, SECONDS_MAX, Settings};
 use super::time::{self, MILLISECOND, Time};
-pub use aimer::{Aimer, BOOT_END, Strike};
+pub use aimer::{Aimer, BOOT_END, ErrorRules, Strike};
 pub use scope::Scope;
 
 /// Why a test with the fault `disk-error` is vacuous, if none has been tested.
-pub const NO_DISK_ERROR: &str = "no disk-error is tested: that needs a write or a sync in a node's \
+pub const NO_DISK_ERROR: &str = "no disk-error is tested: that needs a use of a file in a node's \
                                  folder during the load, and a later call that succeeds";
 
 /// The time for which most aimed faults keep a node down.
@@ -38,11 +38,14 @@ const KINDS: [Nemesis; 3] = [Nemesis::Crash, Nemesis::PowerLoss, Nemesis::DiskEr
 pub enum Effect {
     Crash,
     PowerLoss,
-    /// The call fails with `error`. If the error `is_lasting`, so do all writes and syncs of the
-    /// node until the fault ends.
+    /// The call fails with `error`. If the error `is_lasting`, so do the node's later calls
+    /// that can have this error, until the fault ends.
     DiskError {
         error: DiskError,
         is_lasting: bool,
+        /// Whether the node goes on running when the fault ends. Otherwise it is restarted.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        has_no_restart: bool,
     },
 }
 
@@ -75,7 +78,7 @@ impl Hit {
         match self.effect {
             Effect::Crash => format!("{node} crashes before {point}"),
             Effect::PowerLoss => format!("{node} loses power before {point}"),
-            Effect::DiskError { error, is_lasting: false } => {
+            Effect::DiskError { error, is_lasting: false, .. } => {
                 format!("{node} gets {short}{error} once, at {point}")
             }
             Effect::DiskError { error, .. } => {

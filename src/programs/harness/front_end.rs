@@ -27,6 +27,7 @@ pub enum Setting {
     SparedNodes,
     SparedPoints,
     StepTimeout,
+    SurvivesDiskErrors,
 }
 
 impl Setting {
@@ -50,6 +51,7 @@ impl Setting {
             Setting::SparedNodes => ["spared-nodes", "spare"],
             Setting::SparedPoints => ["spared-points", "spare_point"],
             Setting::StepTimeout => ["step-timeout", "step_timeout"],
+            Setting::SurvivesDiskErrors => ["survives-disk-errors", "survives_disk_errors"],
         }
     }
 

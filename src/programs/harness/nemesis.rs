@@ -42,7 +42,7 @@ pub enum Fault {
     PowerLoss {
         node: usize,
     },
-    /// A write or a sync of a node has failed. The fault ends with a crash and a restart. Only a
+    /// A call on a file of a node has failed. The fault ends with a crash and a restart. Only a
     /// run has such a fault, since it is aimed at a point.
     DiskError {
         node: usize,

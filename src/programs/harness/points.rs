@@ -43,7 +43,8 @@ impl Stage {
 pub struct CrashPoint {
     pub stage: Stage,
     pub call: Point,
-    /// The last call on a file that is unlike `call`, if the process has made one.
+    /// The last change or sync of a file that is unlike `call`, if the process has made one. A call
+    /// that opens or reads a file has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Point>,
 }
@@ -117,7 +118,9 @@ pub struct Context {
 impl Context {
     /// The crash point of the process's next call.
     pub fn point_of(&mut self, stage: Stage, call: &Point) -> CrashPoint {
-        let after = if call.kind == CallKind::Send {
+        let after = if call.kind.only_reads() {
+            None
+        } else if call.kind == CallKind::Send {
             self.last.as_ref().map(|(last, _)| last.clone())
         } else {
             let key = general(call);

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::harness::outside::Outside;
 use crate::harness::scratch;
-use crate::harness::time::Time;
+use crate::harness::time::{NANOSECONDS, Time};
 use crate::maelstrom::Test;
 use crate::maelstrom::plan::Plan;
 use crate::maelstrom::program::Program;
@@ -175,10 +175,11 @@ impl<'a> Host<'a> {
     }
 
     /// Simulates a power loss at a node that is down: its disk loses some of what is not synced.
-    pub fn lose_power(&mut self, node: usize, plan: &Plan) -> io::Result<PowerLoss> {
+    pub fn lose_power(&mut self, node: usize, plan: &Plan, now: Time) -> io::Result<PowerLoss> {
         let Slot { disk: Some(disk), incarnation, .. } = &self.slots[node] else {
             return Ok(PowerLoss::default());
         };
+        disk.set_time(now * NANOSECONDS);
         disk.lose_power(digest_of(&(plan.seed, "power", node as u64, incarnation)))
     }
 

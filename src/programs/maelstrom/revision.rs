@@ -3,6 +3,8 @@
 use seedbed_supervisor::Rules;
 use serde::{Deserialize, Serialize};
 
+use crate::harness::aim::ErrorRules;
+
 /// A revision of the rules by which programs are run and judged. New runs have the latest revision,
 /// and a stored trace keeps its own. Only [`Revision::behaviours`] compares revisions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -41,8 +43,8 @@ pub struct Behaviours {
     pub power_loss_covers_mappings: bool,
     /// A disk writes sectors back in any order.
     pub has_sector_writeback: bool,
-    /// A disk cuts a write short when it fills up, and `sync` never fails.
-    pub has_linux_disk_errors: bool,
+    /// Which calls a disk error can hit, and how.
+    pub disk_errors: ErrorRules,
 }
 
 /// The fields by which a trace's file before version 6 shows its revision.
@@ -83,6 +85,10 @@ impl Revision {
                 Revision::TimeSlices => Rules::V5,
                 Revision::ThreadLimit => Rules::V6,
             },
+            disk_errors: ErrorRules {
+                are_as_on_linux: self >= Revision::TimeSlices,
+                hit_names_and_reads: self >= Revision::ThreadLimit,
+            },
 
             probes_silent_nodes: self >= Revision::Preemptions,
             refuses_unknown_fields: self >= Revision::Preemptions,
@@ -94,7 +100,6 @@ impl Revision {
 
             strips_colours: self >= Revision::TimeSlices,
             has_sector_writeback: self >= Revision::TimeSlices,
-            has_linux_disk_errors: self >= Revision::TimeSlices,
         }
     }
 }

@@ -226,8 +226,7 @@ impl Test {
             nodes: (0..plan.extra.nodes).map(|_| Node::default()).collect(),
             clients: plan.extra.client_nodes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
-            aimer: Aimer::new(&plan.aims, || plan.scope(&self.settings))
-                .with_linux_errors(behaviours.has_linux_disk_errors),
+            aimer: Aimer::new(&plan.aims, behaviours.disk_errors, || plan.scope(&self.settings)),
             unhit: Vec::new(),
             undecided: None,
             phase: Phase::Setup,

@@ -21,7 +21,7 @@ use crate::harness::totals::{Outcomes, Totals, add};
 use crate::harness::verdict::Outcome;
 
 /// A number of power losses, and what they have done together to unsynced operations.
-#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct PowerLosses {
     count: u64,
     #[serde(flatten)]
@@ -31,7 +31,7 @@ pub struct PowerLosses {
 impl PowerLosses {
     fn add(&mut self, PowerLosses { count, operations: more }: PowerLosses) {
         add(&mut self.count, count);
-        let PowerLoss { kept, dropped, torn } = &mut self.operations;
+        let PowerLoss { kept, dropped, torn, .. } = &mut self.operations;
         for (sum, more) in [(kept, more.kept), (dropped, more.dropped), (torn, more.torn)] {
             *sum = sum.saturating_add(more);
         }
@@ -159,7 +159,9 @@ impl Statistics {
                 counts.partitions += u64::from(matches!(fault, Fault::Partition(_)));
             }
             if let Some(loss) = &step.power_loss {
-                counts.power_losses.add(PowerLosses { count: 1, operations: **loss });
+                counts
+                    .power_losses
+                    .add(PowerLosses { count: 1, operations: PowerLoss::clone(loss) });
             }
         }
         match workload {
@@ -264,7 +266,7 @@ pub fn lines(totals: &Totals<Statistics>) -> Vec<String> {
         (count, 0) => format!("preemptions: {count}, only at writes"),
         (count, points) => format!("preemptions: {count}, at writes and at {points} instructions"),
     });
-    if let PowerLosses { count: count @ 1.., operations } = counts.power_losses {
+    if let PowerLosses { count: count @ 1.., operations } = &counts.power_losses {
         lines.push(format!("power losses: {count}, in which {operations}"));
     }
     lines.extend(totals.points.line());

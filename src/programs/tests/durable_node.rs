@@ -6,8 +6,8 @@ use std::io;
 use serde_json::{Value, json};
 
 pub fn main(bug: &str) -> io::Result<()> {
-    let saved = fs::read("set").ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    let mut set: Vec<Value> = saved.unwrap_or_default();
+    let saved = if fs::exists("set")? { fs::read("set")? } else { Vec::new() };
+    let mut set: Vec<Value> = serde_json::from_slice(&saved).unwrap_or_default();
     if bug == "overflows" && !fs::exists("0")? {
         (0..300).try_for_each(|name| fs::write(name.to_string(), ""))?;
     }

@@ -39,9 +39,12 @@ mod power_loss;
 mod profile;
 mod races;
 mod racy_node;
+mod rare_faults;
 mod recovery;
 mod refinement;
 mod regressions;
+#[cfg(target_os = "linux")]
+mod replica_nodes;
 mod separate_tmp;
 #[cfg(target_os = "linux")]
 mod server_nodes;
@@ -104,6 +107,7 @@ fn main() -> ExitCode {
         pages::all,
         power_loss::all,
         races::all,
+        rare_faults::all,
         recovery::all,
         refinement::all,
         regressions::all,

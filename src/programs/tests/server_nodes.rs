@@ -25,6 +25,8 @@ pub fn main(arguments: &[String]) {
     match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
         ["store", object, syncs] => store(object, syncs == "yes", "none"),
         ["store", object, syncs, bug] => store(object, syncs == "yes", bug),
+        ["snapshots", bug] => crate::replica_nodes::snapshots(bug),
+        ["replica", peer, bug] => crate::replica_nodes::replica(peer, bug),
         ["cache", host, falls_back] => cache(host, falls_back == "yes"),
         ["client", host] => client(host, 0),
         ["client", host, padding] => client(host, padding.parse().unwrap()),
@@ -114,7 +116,7 @@ impl State {
 }
 
 /// Answers one call on each connection, unless `answer` has nothing to say.
-fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
+pub fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
     let host = if bug == "loopback" { "127.0.0.1" } else { "0.0.0.0" };
     let listener = TcpListener::bind((host, PORT)).unwrap();
     println!("listening <b>");

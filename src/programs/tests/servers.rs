@@ -40,8 +40,11 @@ const DATABASES: [Example; 2] = [
 ];
 
 pub fn all() -> Vec<Trial> {
-    let mut trials =
-        trials![the_start_works, nightly_the_page_on_real_servers_shows_what_is_printed];
+    let mut trials = trials![
+        the_start_works,
+        dqlite_serves_after_power_losses,
+        nightly_the_page_on_real_servers_shows_what_is_printed
+    ];
     let trial = |prefix: &str, example: Example, test: fn(Example)| {
         Trial::test(format!("{prefix}_{}", example.name.replace('-', "_")), move || {
             test(example);
@@ -93,6 +96,20 @@ impl Example {
             "{printed}"
         );
     }
+}
+
+/// dqlite writes its log with asynchronous I/O.
+fn dqlite_serves_after_power_losses() {
+    let test = format!("test '{EXAMPLES}/dqlite.toml' --json --seeds 0..2 --repeat 2");
+    let passed: Value = serde_json::from_str(&Folder::new().expect(&test, 0, "holds")).unwrap();
+    let is_of_log = |point: &Value| {
+        let path = point["call"]["path"].as_str().unwrap_or_default();
+        point["call"]["kind"] == "write" && path.contains("/open-")
+    };
+    let points = &passed["statistics"]["points"];
+    let mut all = ["hit", "missed"].iter().flat_map(|it| points[it].as_array().unwrap());
+    assert!(all.any(is_of_log), "{points}");
+    assert_eq!(passed["uncovered"], serde_json::json!([]));
 }
 
 fn the_start_works() {

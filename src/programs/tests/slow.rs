@@ -72,6 +72,10 @@ const SLOW: &[&str] = &[
     // races.rs
     "a_race_in_rust_without_a_system_call",
     "a_race_that_was_kept_on_the_other_processor_guards_here",
+    // rare_faults.rs
+    "a_disk_error_also_hits_names_and_the_reads_of_a_recovery",
+    "some_disk_errors_end_without_a_restart_on_request",
+    "some_long_faults_keep_the_load_and_some_overlap_other_faults",
     // recovery.rs
     "a_server_that_refuses_only_cas_or_dequeue_is_a_violation",
     "a_client_that_is_never_served_is_no_violation",

@@ -88,6 +88,8 @@ struct Entry<T> {
     /// earlier one could not be undone without it.
     is_durable: bool,
     origin: Origin,
+    /// When the operation was logged, in nanoseconds.
+    time: u64,
     operation: T,
 }
 
@@ -138,6 +140,8 @@ pub(super) struct Log {
     /// Whether a limit of the log has made an unsynced operation durable.
     pub has_overflowed: bool,
     pub inodes: Inodes,
+    /// The present time, in nanoseconds.
+    pub now: u64,
     /// The serial number of the next operation.
     next: Serial,
     files: BTreeMap<Identity, EditedFile>,
@@ -169,7 +173,7 @@ impl Log {
 
     fn entry<T>(&mut self, operation: T, origin: Origin) -> Entry<T> {
         self.next += 1;
-        Entry { serial: self.next - 1, is_durable: false, origin, operation }
+        Entry { serial: self.next - 1, is_durable: false, origin, time: self.now, operation }
     }
 
     pub fn add_edit(&mut self, inode: Rc<Inode>, undo: Undo, origin: Origin) {

@@ -42,10 +42,11 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use crate::time::Time;
 #[cfg(supervised)]
 pub use copy::{copy_directory, copy_with_targets, digest_of_directory, set_modified};
 pub use image::{Image, LostOperation};
-pub use report::{Origin, PowerLoss, Uncovered};
+pub use report::{LostFile, Origin, PowerLoss, Uncovered};
 #[cfg(not(supervised))]
 use unsupported::Recorder;
 #[cfg(not(supervised))]
@@ -53,7 +54,7 @@ pub use unsupported::{copy_directory, copy_with_targets, digest_of_directory, se
 #[cfg(supervised)]
 pub(crate) use {
     contents::Edit, copy::entries_below, file_system::FileSystem, inode::Identity, inode::path_of,
-    log::Scope, outcome::PAGE, recorder::Recorder,
+    log::Scope, outcome::PAGE, recorder::Recorder, recorder::Syncer,
 };
 
 /// A node's simulated disk: a directory, and a log of its unsynced operations. Clones share both.
@@ -124,6 +125,12 @@ impl Disk {
     pub fn with_separate_tmp(self, directory: &Path) -> io::Result<Disk> {
         self.recorder().add_separate_tmp(directory.canonicalize()?);
         Ok(self)
+    }
+
+    /// Tells the disk the time of its programs' steps, in nanoseconds. The next power loss counts
+    /// the ages of operations up to this time.
+    pub fn set_time(&self, now: u64) {
+        self.recorder().set_time(Time::since_start(now));
     }
 
     /// Simulates a power loss, in which `seed` decides whether each unsynced operation is kept,

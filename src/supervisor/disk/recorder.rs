@@ -24,6 +24,7 @@ use super::names::{DirectoryOperation, Place};
 use super::pages::{LostPages, MappedFile};
 use super::report::{Origin, Originals, PowerLoss, Revived, Uncovered};
 use crate::point::{CallKind, DiskError, Point};
+use crate::time::Time;
 
 /// The directories whose contents are on no disk.
 const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -45,6 +46,15 @@ impl From<io::Error> for Unlogged {
     fn from(_: io::Error) -> Self {
         Self::Uncovered(Uncovered::Unrecorded)
     }
+}
+
+/// What waits for a sync.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Syncer {
+    /// The thread with this real id.
+    Thread(i32),
+    /// The request of asynchronous I/O with this number.
+    Request(u64),
 }
 
 /// A sync that has begun, and has not ended.
@@ -72,8 +82,8 @@ pub(crate) struct Recorder {
     /// The paths of the further directories that are on the disk.
     further_directories: Vec<PathBuf>,
     log: Log,
-    /// The running syncs, by the real id of the thread that waits for each.
-    syncs: SmallMap<i32, Sync>,
+    /// The running syncs, by what waits for each.
+    syncs: SmallMap<Syncer, Sync>,
     uncovered: BTreeSet<Uncovered>,
     /// Selects the paths outside the disk whose writes are not reported.
     pub is_unreported: Option<fn(&Path) -> bool>,
@@ -148,6 +158,11 @@ impl Recorder {
         all.into_iter().collect()
     }
 
+    /// Sets the time of the next operations, or of the next power loss.
+    pub fn set_time(&mut self, now: Time) {
+        self.log.now = now.unsigned_nanos();
+    }
+
     /// Notes the point of the system call that is handled next, if that is at one.
     pub fn note_point(&mut self, point: Option<Arc<Point>>) {
         let point = point.filter(|point| point.kind != CallKind::Send);
@@ -160,7 +175,9 @@ impl Recorder {
         self.syncs.clear();
         self.evict_lost_pages()?;
         let Some(directory) = &self.directory else { return Ok(Default::default()) };
-        self.log.lose_power(directory, seed)
+        let (mut loss, revived) = self.log.lose_power(directory, seed)?;
+        loss.files.iter_mut().for_each(|file| file.path = self.shown(&file.path));
+        Ok((loss, revived))
     }
 
     pub fn image(&mut self, seed: u64) -> Image {
@@ -209,20 +226,20 @@ impl Recorder {
         files.into_values().map(str::to_owned).collect()
     }
 
-    pub fn begin_sync(&mut self, thread: i32, mut scope: Scope, result: i64) {
+    pub fn begin_sync(&mut self, syncer: Syncer, mut scope: Scope, result: i64) {
         if let Scope::Pages { file, .. } = scope
             && !self.watches_mappings
         {
             scope = Scope::File(file);
         }
         self.log_mapped_writes(scope);
-        self.syncs.insert(thread, Sync { scope, end: self.log.next_serial(), result });
+        self.syncs.insert(syncer, Sync { scope, end: self.log.next_serial(), result });
     }
 
-    /// Ends the sync of `thread`, if there is one, and returns the result of its system call.
+    /// Ends the sync of `syncer`, if there is one, and returns the result of its system call.
     /// Without `has_waited`, the sync is that of a dead thread with the same id, and is discarded.
-    pub fn end_sync(&mut self, thread: i32, has_waited: bool) -> Option<i64> {
-        let Sync { scope, end, result } = self.syncs.remove(&thread).filter(|_| has_waited)?;
+    pub fn end_sync(&mut self, syncer: Syncer, has_waited: bool) -> Option<i64> {
+        let Sync { scope, end, result } = self.syncs.remove(&syncer).filter(|_| has_waited)?;
         self.log.sync(scope, end);
         Some(result)
     }

@@ -13,6 +13,12 @@ use crate::point::Point;
 /// The most files that are listed for each variant of `Uncovered`.
 const UNCOVERED_MAX: usize = 8;
 
+/// The most files that the words on a power loss name.
+const NAMED_FILES_MAX: usize = 4;
+/// The seconds after which Linux has by default begun to write a change back: the sum of
+/// `vm.dirty_expire_centisecs` and `vm.dirty_writeback_centisecs`.
+const WRITEBACK_SECONDS: u64 = 35;
+
 /// The removed files that a power loss has brought back, each with its identity from then on.
 pub(crate) type Revived = BTreeMap<Identity, Identity>;
 
@@ -20,7 +26,7 @@ pub(crate) type Revived = BTreeMap<Identity, Identity>;
 pub(crate) type Originals = BTreeMap<Identity, Identity>;
 
 /// The number of unsynced operations that a power loss has kept, dropped and torn.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
 pub struct PowerLoss {
     /// The number of unsynced operations that have reached the disk.
     pub kept: usize,
@@ -28,6 +34,37 @@ pub struct PowerLoss {
     pub dropped: usize,
     /// The number of unsynced writes of which only a part has reached the disk.
     pub torn: usize,
+    /// The files of the operations that are dropped or torn, from the oldest operation on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<LostFile>,
+}
+
+/// A power loss equals that of an older trace, which lacks its files.
+impl PartialEq for PowerLoss {
+    fn eq(&self, other: &PowerLoss) -> bool {
+        (self.kept, self.dropped, self.torn) == (other.kept, other.dropped, other.torn)
+    }
+}
+
+/// A file with operations that a power loss has dropped or torn.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostFile {
+    /// The path of the file, as in [`Uncovered`].
+    pub path: PathBuf,
+    /// The microseconds from each of these operations to the power loss, from the oldest on.
+    pub ages: Vec<u64>,
+}
+
+/// The file and its ages, such as `log, 1.250 s and 0.004 s old`.
+impl fmt::Display for LostFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let shown = |age: &u64| format!("{:.3} s", *age as f64 / 1e6);
+        let ages = match &self.ages[..] {
+            [oldest, _, _, .., newest] => format!("{} to {}", shown(oldest), shown(newest)),
+            few => Vec::from_iter(few.iter().map(shown)).join(" and "),
+        };
+        write!(f, "{}, {ages} old", self.path.to_string_lossy().escape_debug())
+    }
 }
 
 impl fmt::Display for PowerLoss {
@@ -43,7 +80,22 @@ impl fmt::Display for PowerLoss {
                 _ => write!(f, ", {count} {verb} {outcome}")?,
             }
         }
-        if outcomes.is_empty() { f.write_str("nothing is unsynced") } else { Ok(()) }
+        if outcomes.is_empty() {
+            return f.write_str("nothing is unsynced");
+        }
+        let Some(oldest) = self.files.first().and_then(|file| file.ages.first()) else {
+            return Ok(());
+        };
+        let mut named =
+            Vec::from_iter(self.files.iter().take(NAMED_FILES_MAX).map(|it| it.to_string()));
+        if self.files.len() > NAMED_FILES_MAX {
+            named.push(format!("{} more", self.files.len() - NAMED_FILES_MAX));
+        }
+        write!(f, " ({})", named.join("; "))?;
+        if *oldest > WRITEBACK_SECONDS * 1_000_000 {
+            write!(f, ". By default, Linux writes a change back within {WRITEBACK_SECONDS} s")?;
+        }
+        Ok(())
     }
 }
 

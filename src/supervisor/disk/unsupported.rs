@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::image::Image;
 use super::report::{Originals, PowerLoss, Revived, Uncovered};
+use crate::time::Time;
 
 /// A stand-in for a disk's recorder, which records nothing.
 pub(crate) struct Recorder {
@@ -23,6 +24,8 @@ impl Recorder {
     pub fn add_separate_tmp(&mut self, _: PathBuf) {}
 
     pub fn journal_names(&mut self) {}
+
+    pub fn set_time(&mut self, _: Time) {}
 
     pub fn lose_power(&mut self, _: u64) -> io::Result<(PowerLoss, Revived)> {
         Ok(Default::default())

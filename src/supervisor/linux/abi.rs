@@ -119,6 +119,30 @@ plain_structs! {
         pub padding: i32,
     }
 
+    /// An `iocb`: a request of asynchronous I/O.
+    pub(super) struct Iocb {
+        pub data: u64,
+        pub key: u32,
+        pub rw_flags: i32,
+        pub lio_opcode: u16,
+        pub reqprio: i16,
+        pub fildes: i32,
+        pub buf: u64,
+        pub nbytes: u64,
+        pub offset: i64,
+        pub reserved2: u64,
+        pub flags: u32,
+        pub resfd: i32,
+    }
+
+    /// An `io_event`: the result of a request of asynchronous I/O.
+    pub(super) struct IoEvent {
+        pub data: u64,
+        pub obj: u64,
+        pub res: i64,
+        pub res2: i64,
+    }
+
     /// An `iovec`: the address and the length of one buffer of a vectored call.
     pub(super) struct Iovec {
         pub base: u64,

@@ -79,6 +79,8 @@ pub(super) struct Behaviours {
     // Files.
     /// `sendfile` and `splice` work.
     pub has_splice: bool,
+    /// `io_setup` and the other calls of asynchronous I/O work, and so does `pwritev2`.
+    pub has_async_io: bool,
     /// `pread64` and `preadv` stop the thread, so they are seeded and recorded like `read`.
     pub tracks_positioned_reads: bool,
     /// Changes of private files and of files outside the program's folder are noted.
@@ -171,6 +173,7 @@ impl Behaviours {
             has_send_options: rules >= Rules::V5,
 
             thread_limit_is_fatal: rules >= Rules::V6,
+            has_async_io: rules >= Rules::V6,
             has_file_identity: rules >= Rules::V6,
             lists_by_own_file: rules >= Rules::V6,
             keeps_listings: rules >= Rules::V6,

@@ -1,5 +1,6 @@
 //! What a loss of power does to the files of a program.
 
+mod async_io;
 mod interpreter;
 mod model;
 mod pages;
@@ -155,7 +156,7 @@ fn a_crash_keeps_the_page_cache_and_ends_no_sync() {
         machine.restart();
         machine.run("append f er");
         assert_eq!(machine.listing(), "f=newer");
-        let PowerLoss { kept, dropped, torn } = machine.disk.lose_power(0).unwrap();
+        let PowerLoss { kept, dropped, torn, .. } = machine.disk.lose_power(0).unwrap();
         assert_eq!(kept + dropped + torn, 2);
         assert_eq!(machine.disk.lose_power(0).unwrap().to_string(), "nothing is unsynced");
     });
@@ -199,13 +200,13 @@ fn the_oldest_operations_are_written_back() {
         (0..300).for_each(|number| _ = machine.run(&format!("create {number}")));
         assert!(descriptors() < before + 260);
         machine.run("log 0 4200");
-        let PowerLoss { kept, dropped, torn } = machine.disk.lose_power(0).unwrap();
+        let PowerLoss { kept, dropped, torn, .. } = machine.disk.lose_power(0).unwrap();
         assert_eq!(kept + dropped + torn, 4096);
         assert_eq!(fs::read_dir(&machine.folder).unwrap().count(), 300);
 
         // Space that is only reserved does not count.
         machine.run("write 1 a; fallocate 1 0 0 70000000; truncate 1 1");
-        let PowerLoss { kept, dropped, torn } = machine.disk.lose_power(0).unwrap();
+        let PowerLoss { kept, dropped, torn, .. } = machine.disk.lose_power(0).unwrap();
         assert_eq!(kept + dropped + torn, 3);
     });
 }
@@ -217,6 +218,32 @@ fn a_power_loss_is_told_in_words() {
         (1, 0, 1, "1 unsynced operation is lost and 1 is kept"),
         (0, 0, 2, "2 unsynced operations are kept"),
     ] {
-        assert_eq!(PowerLoss { kept, dropped, torn }.to_string(), expected);
+        assert_eq!(PowerLoss { kept, dropped, torn, files: Vec::new() }.to_string(), expected);
     }
+}
+
+#[test]
+fn a_power_loss_gives_the_age_of_each_lost_operation() {
+    with_machine(Disk::new, |machine| {
+        let mut words_at = |seconds: u64| {
+            for seed in 0.. {
+                machine.reset(&[("f", b"old"), ("d/", b"")]);
+                // Each script begins a second after the one before.
+                for script in ["write f new", "create d/g", "append f er"] {
+                    machine.run(script);
+                }
+                machine.disk.set_time(machine.now + seconds * 1_000 * MS);
+                let loss = machine.disk.lose_power(seed).unwrap();
+                if loss.dropped == 3 {
+                    return loss.to_string();
+                }
+            }
+            unreachable!()
+        };
+        let lost = "3 unsynced operations are lost";
+        assert_eq!(words_at(1), format!("{lost} (f, 3.000 s and 1.000 s old; d/g, 2.000 s old)"));
+        let old = "(f, 36.000 s and 34.000 s old; d/g, 35.000 s old)";
+        let note = "By default, Linux writes a change back within 35 s";
+        assert_eq!(words_at(34), format!("{lost} {old}. {note}"));
+    });
 }

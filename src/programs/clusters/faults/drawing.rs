@@ -45,6 +45,11 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
             return Err(format!("{request} hits no server: all are spared"));
         }
     }
+    if cluster.survives_disk_errors && !settings.nemesis.contains(&Nemesis::DiskError) {
+        let key = front_end.name(Setting::SurvivesDiskErrors);
+        let request = Nemesis::DiskError.request(front_end);
+        return Err(format!("`{key}` has no effect without {request}"));
+    }
     if settings.long_faults && cluster.has_own_histories() {
         let long = table::LONG_FAULTS.spelling(front_end);
         let own = front_end.name(Setting::OwnHistory);

@@ -125,7 +125,7 @@ impl Timeline<'_> {
             Fault::Pause(_) => ("pause", 2.0),
             Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
             Fault::Command { .. } | Fault::Stop(_) => ("pause", 0.0),
-            Fault::DiskError(_) => ("other", 0.0),
+            Fault::DiskError(_) | Fault::DiskErrorWithoutRestart(_) => ("other", 0.0),
         };
         let description = fault.description(self.cluster);
         let title =

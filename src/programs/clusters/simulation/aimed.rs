@@ -1,7 +1,6 @@
 //! Carries out the faults that are aimed at points.
 
-use seedbed_supervisor::Failure;
-
+use super::health::RESTART_DELAY;
 use super::tasks::Purpose;
 use super::{Pending, Phase, Progress, Simulation, Stop};
 use crate::clusters::faults::Fault;
@@ -49,6 +48,7 @@ impl Simulation<'_> {
         let fault = match hit.effect {
             Effect::Crash => Fault::Crash,
             Effect::PowerLoss => Fault::PowerLoss,
+            Effect::DiskError { has_no_restart: true, .. } => Fault::DiskErrorWithoutRestart,
             Effect::DiskError { .. } => Fault::DiskError,
         };
         if self.phase == Phase::Startup {
@@ -67,28 +67,46 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Whether `node` may end with `failure`, because its disk has failed.
-    pub(super) fn may_give_up(&self, node: usize, failure: &Failure) -> bool {
-        self.has(&Fault::DiskError(node)) && failure.is_deliberate()
+    fn has_disk_error(&self, node: usize) -> bool {
+        self.has(&Fault::DiskError(node)) || self.has(&Fault::DiskErrorWithoutRestart(node))
+    }
+
+    /// Whether the process of `node` may exit or panic, because its disk has failed.
+    pub(super) fn may_give_up(&self, node: usize) -> bool {
+        self.has_disk_error(node) || self.machines[node].has_outlived_disk_error
     }
 
     /// Kills a node that gives up after an error of its disk, as the clause `how` describes. The
-    /// end of that fault restarts it.
-    pub(super) fn give_up(&mut self, node: usize, how: String) {
+    /// end of that fault restarts it. If the fault has ended already, the node restarts soon.
+    pub(super) fn give_up(&mut self, node: usize, how: String) -> Progress {
         self.kill(node);
         self.record(Event::Exit { node, how, is_requested: false });
+        if !self.has_disk_error(node) {
+            self.evict_lost_pages(node)?;
+            self.await_readiness(node);
+            self.recovery.note_late_restart(self.now + RESTART_DELAY);
+            self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
+        }
+        Ok(())
     }
 
-    /// Ends a disk error. Only a restart shows what a node has lost, and it may need one to serve
-    /// again. The pages of its failed syncs then read as on the disk.
-    pub(super) fn end_disk_error(&mut self, node: usize) -> Progress {
-        self.kill(node);
+    /// Makes the pages that the failed syncs of `node` have lost read as on the disk. The node must
+    /// be down.
+    fn evict_lost_pages(&mut self, node: usize) -> Progress {
         let pages = self.machines[node].disk.evict_lost_pages().map_err(|why| {
             Stop::Unusable(format!("the files of a node can't be rewritten: {why}"))
         })?;
         if pages > 0 {
             self.record(Event::LostPages { node, pages });
         }
+        Ok(())
+    }
+
+    /// Ends a disk error with a restart. Only that shows what a node has lost, and the node may
+    /// need one to serve again.
+    pub(super) fn end_disk_error(&mut self, node: usize) -> Progress {
+        self.kill(node);
+        self.evict_lost_pages(node)?;
         self.start(node)
     }
 }

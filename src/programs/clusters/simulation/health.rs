@@ -23,7 +23,7 @@ use crate::harness::verdict::{STAYS_UP, Violation, WITHIN_LIMITS};
 const SUPERVISOR_LIMIT: &str = "That may be a limit of the supervisor";
 
 /// The time after which a server with `on-exit = "restart"` is started again.
-const RESTART_DELAY: Time = SECOND;
+pub(super) const RESTART_DELAY: Time = SECOND;
 
 /// Whether a server has exited as one does that is asked to stop: with 0, or by SIGINT, SIGKILL or
 /// SIGTERM. A shell and the JVM then exit with 128 plus the number of the signal.

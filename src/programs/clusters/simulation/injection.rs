@@ -80,6 +80,7 @@ impl Simulation<'_> {
         self.kill(node);
         let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
         let machine = &self.machines[node];
+        machine.disk.set_time(self.now * NANOSECONDS);
         let loss = host::clear_memory(&machine.folder)
             .and_then(|()| machine.namespace.lose_power(&machine.disk, seed))
             .map_err(|why| {
@@ -135,6 +136,10 @@ impl Simulation<'_> {
         match fault {
             Fault::Crash(node) | Fault::PowerLoss(node) => self.start(node)?,
             Fault::DiskError(node) => self.end_disk_error(node)?,
+            Fault::DiskErrorWithoutRestart(node) if self.machines[node].life.is_up() => {
+                self.machines[node].has_outlived_disk_error = true;
+            }
+            Fault::DiskErrorWithoutRestart(node) => self.end_disk_error(node)?,
             Fault::Pause(node) => self.wake_by(node, self.now),
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
             Fault::Command { index, node } => {

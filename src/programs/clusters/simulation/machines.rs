@@ -82,6 +82,8 @@ pub struct Machine {
     pub is_reached: bool,
     /// The time up to which a fault of the user explains a clean exit of the server.
     pub may_stop_until: Option<Time>,
+    /// Whether a disk error has ended without a restart since the node's last start.
+    pub has_outlived_disk_error: bool,
     /// When the server has exited with an error and was to be restarted, the last two times.
     pub failures: [Option<Time>; 2],
     /// The tasks that the machine is to run, of which the first one is running.
@@ -181,6 +183,7 @@ impl Machine {
             last_harmless_denial: None,
             is_reached: false,
             may_stop_until: None,
+            has_outlived_disk_error: false,
             failures: [None; 2],
             jobs: VecDeque::new(),
             has_been_ready: false,
@@ -304,6 +307,7 @@ impl Simulation<'_> {
         machine.starts += 1;
         machine.started = self.now;
         machine.is_reached = false;
+        machine.has_outlived_disk_error = false;
         machine.last_harmless_denial = None;
         self.work += START_WORK;
         if self.machines[node].starts > 1 && task.is_none() {
@@ -420,10 +424,9 @@ impl Simulation<'_> {
         } else if !self.machines[node].life.is_up() {
             return Ok(());
         } else if let Some(failure) =
-            output.failure.as_ref().filter(|it| self.may_give_up(node, it))
+            output.failure.as_ref().filter(|it| it.is_deliberate() && self.may_give_up(node))
         {
-            self.give_up(node, failure.to_string());
-            return Ok(());
+            return self.give_up(node, failure.to_string());
         } else if output.failure.is_none() || self.machines[node].starts == 1 {
             self.note_readiness(node)?;
         }

@@ -28,6 +28,15 @@ pub struct Strike {
     pub end: Time,
 }
 
+/// The rules of disk errors, which depend on the revision of a run.
+#[derive(Clone, Copy, Default)]
+pub struct ErrorRules {
+    /// A full disk first cuts a write short, and `sync` never fails.
+    pub are_as_on_linux: bool,
+    /// Creating, renaming, opening and reading a file can fail too.
+    pub hit_names_and_reads: bool,
+}
+
 /// What is known about one node.
 #[derive(Default)]
 struct Node {
@@ -35,7 +44,7 @@ struct Node {
     context: Context,
     /// The time at which the node's recovery ends at the latest; `None` until the node is ready.
     recovered: Option<Time>,
-    /// The error with which the node's writes and syncs fail, and the time until which they do.
+    /// The error with which the node's calls fail, and the time until which they do.
     lasting_error: Option<(DiskError, Time)>,
     /// The write that a full disk has cut short, and the time until which its retry fails.
     short_write: Option<(Point, Time)>,
@@ -52,9 +61,7 @@ struct State {
     pending: Vec<AimedFault>,
     struck: Vec<AimedFault>,
     strikes: Vec<Strike>,
-    /// Whether disk errors are as on Linux: a full disk first cuts a write short, and
-    /// `sync` never fails.
-    has_linux_errors: bool,
+    errors: ErrorRules,
     nodes: SmallMap<usize, Node>,
     /// The kind and the period of each fault that an aimed one must not overlap.
     busy: Vec<(Nemesis, Range<Time>)>,
@@ -69,7 +76,13 @@ struct State {
 
 impl State {
     fn can_fail(&self, call: &Point) -> bool {
-        if self.has_linux_errors { call.can_fail() } else { call.kind.can_fail() }
+        match call.kind {
+            CallKind::Create | CallKind::Rename | CallKind::Open | CallKind::Read => {
+                self.errors.hit_names_and_reads
+            }
+            _ if self.errors.are_as_on_linux => call.can_fail_to_store(),
+            kind => kind.stores_data(),
+        }
     }
 
     /// The stage in which the node `index` makes `call`.
@@ -89,9 +102,12 @@ impl State {
     /// if it can't strike.
     fn deadline(&self, kind: Nemesis, call: &Point) -> Option<Time> {
         // A client may rely on its server until the load begins.
-        let is_possible = self.is_open
-            && self.origin.is_none_or(|origin| origin <= self.now)
-            && (kind != Nemesis::DiskError || self.can_fail(call) && self.origin.is_some());
+        let fits_call = match kind {
+            Nemesis::DiskError => self.can_fail(call) && self.origin.is_some(),
+            _ => !call.kind.only_reads(),
+        };
+        let is_possible =
+            fits_call && self.is_open && self.origin.is_none_or(|origin| origin <= self.now);
         let others = self.busy.iter().filter(|(of, period)| *of == kind && self.now < period.end);
         let end_of_load = self.origin.map_or(Time::MAX, |origin| origin + self.scope.duration);
         let limit = others.map(|(_, period)| period.start).fold(end_of_load, Time::min);
@@ -126,6 +142,7 @@ impl State {
         let visit = Visit {
             node,
             stage: key.stage,
+            call: key.call.kind,
             time: self.origin.and_then(|origin| self.now.checked_sub(origin)),
             earlier: self.nodes[&node].visits.get(key).map_or(0, Vec::len) as u64,
             is_hit: self.reached.hit.contains(key),
@@ -155,7 +172,7 @@ impl State {
         let visits = state.visits.iter().filter(|(other, _)| is_counted(other));
         let skips =
             visits.flat_map(|(_, times)| times).filter(|time| **time >= since).count() as u32;
-        if let Effect::DiskError { error, is_lasting: true } = effect {
+        if let Effect::DiskError { error, is_lasting: true, .. } = effect {
             state.lasting_error = Some((error, end));
         }
         self.busy.push((effect.kind(), self.now..end));
@@ -173,6 +190,9 @@ impl State {
         extent: &dyn Fn() -> Option<Extent>,
     ) -> Decision {
         let stage = self.stage_of(node, call);
+        if stage == Stage::FirstBoot && call.kind.only_reads() {
+            return Decision::Proceed;
+        }
         let point = self.nodes.entry(node).or_default().context.point_of(stage, call);
         let key = point.key();
         let can_fail = self.can_fail(call);
@@ -191,7 +211,7 @@ impl State {
         let retried = state.short_write.take_if(|(write, _)| write == call);
         if let Some(Effect::DiskError { error: DiskError::Enospc, .. }) = effect
             && let Some(strike) = self.strikes.last_mut()
-            && self.has_linux_errors
+            && self.errors.are_as_on_linux
             && let Some(length) = extent().and_then(|extent| extent.short_length)
         {
             strike.hit.short_write = Some(length);
@@ -201,6 +221,7 @@ impl State {
         match (effect, state.lasting_error.filter(|(_, end)| self.now < *end)) {
             (Some(Effect::Crash | Effect::PowerLoss), _) => Decision::Stop,
             (Some(Effect::DiskError { error, .. }), _) => Decision::Fail(error),
+            (None, Some((DiskError::Enospc, _))) if call.kind.only_reads() => Decision::Proceed,
             (None, Some((error, _))) if can_fail => Decision::Fail(error),
             (None, _) if retried.is_some_and(|(_, end)| self.now < end) => {
                 Decision::Fail(DiskError::Enospc)
@@ -223,6 +244,11 @@ impl Observer for NodeObserver {
             _ => self.state.borrow_mut().decide(self.node, point, extent),
         }
     }
+
+    fn observes_reads(&self) -> bool {
+        let State { errors, scope, .. } = &*self.state.borrow();
+        errors.hit_names_and_reads && scope.settings.nemesis.contains(&Nemesis::DiskError)
+    }
 }
 
 /// The part of a simulation that aims faults. It does nothing in a run without aimed faults.
@@ -230,7 +256,7 @@ impl Observer for NodeObserver {
 pub struct Aimer(Option<Rc<RefCell<State>>>);
 
 impl Aimer {
-    pub fn new(aims: &Aims, scope: impl FnOnce() -> Scope) -> Aimer {
+    pub fn new(aims: &Aims, errors: ErrorRules, scope: impl FnOnce() -> Scope) -> Aimer {
         if aims.is_off() {
             return Aimer(None);
         }
@@ -242,7 +268,7 @@ impl Aimer {
             pending: aims.faults.clone(),
             struck: Vec::new(),
             strikes: Vec::new(),
-            has_linux_errors: false,
+            errors,
             nodes: SmallMap::new(),
             busy: Vec::new(),
             origin: None,
@@ -250,14 +276,6 @@ impl Aimer {
             is_open: false,
             reached: Reached::default(),
         }))))
-    }
-
-    /// Sets whether disk errors are as on Linux: a full disk first cuts a write short, and
-    /// `sync` never fails.
-    #[must_use]
-    pub fn with_linux_errors(self, has_linux_errors: bool) -> Aimer {
-        self.update(|state| state.has_linux_errors = has_linux_errors);
-        self
     }
 
     fn update(&self, change: impl FnOnce(&mut State)) {

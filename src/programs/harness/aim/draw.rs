@@ -2,11 +2,13 @@
 //! run, so a seed does not depend on any other.
 //!
 //! - **In the first boot**, one node may be hit. Each 32 consecutive seeds try its first 32 points.
-//! - **In a recovery**, a node is hit at any of its points, after every third restart.
+//! - **In a recovery**, a node is hit at any of its points, after every third restart. The
+//!   calls that open or read a file are counted apart, so that they take no crashes from the others.
 //! - **During the load**, faults become available at even intervals. A point that the run has
-//!   seldom visited, and has not hit yet, is the most likely to take one.
+//!   seldom visited, and has not hit yet, is the most likely to take one. Besides, the seeds
+//!   take turns at the rarer kinds of call, and give one such call a disk error.
 
-use seedbed_supervisor::point::DiskError;
+use seedbed_supervisor::point::{CallKind, DiskError};
 use seedbed_support::small::SmallMap;
 
 use super::scope::Scope;
@@ -35,10 +37,15 @@ const FAULTS_MIN: [u64; 2] = [2, 6];
 /// nodes.
 const LARGE_ONE_IN: u64 = 4;
 
+/// The kinds of call that can fail, and that are rare among writes and syncs.
+const RARE_CALLS: [CallKind; 4] =
+    [CallKind::Create, CallKind::Rename, CallKind::Open, CallKind::Read];
+
 /// A node's visit to a point.
 pub(super) struct Visit {
     pub node: usize,
     pub stage: Stage,
+    pub call: CallKind,
     /// The time since the beginning of the load, if that has begun.
     pub time: Option<Time>,
     /// The number of the node's earlier visits to the point.
@@ -66,6 +73,43 @@ struct Start {
     target: Option<u64>,
 }
 
+impl Start {
+    /// Whether the fault of this start strikes at `visit`, which has been counted.
+    fn takes_fault(&mut self, visit: &Visit) -> bool {
+        self.target.take_if(|target| *target < self.counted && !visit.kinds.is_empty()).is_some()
+    }
+}
+
+/// The state by which a run draws the disk errors at the reads of recoveries.
+struct Reads {
+    random: Random,
+    /// The latest recovery of each node.
+    recoveries: SmallMap<usize, Start>,
+    /// The most reads that any recovery has counted.
+    longest: u64,
+    /// The number of disk errors that may still strike.
+    left: u64,
+}
+
+impl Reads {
+    fn note_restart(&mut self, node: usize) {
+        let is_hit = self.random.one_in(RECOVERY_ONE_IN);
+        // Before the first recovery, nothing tells how much a recovery reads.
+        let bound = self.longest.max(1 << self.random.below(BOOT_POINTS.ilog2().into()));
+        let target = self.random.below(bound);
+        self.recoveries.insert(node, Start { counted: 0, target: is_hit.then_some(target) });
+    }
+
+    fn is_due(&mut self, visit: &Visit) -> bool {
+        let start = self.recoveries.entry(visit.node).or_default();
+        start.counted += 1;
+        self.longest = self.longest.max(start.counted);
+        let is_due = self.left > 0 && start.takes_fault(visit);
+        self.left -= u64::from(is_due);
+        is_due
+    }
+}
+
 /// The state by which a run draws its aimed faults.
 pub(super) struct Draw {
     random: Random,
@@ -85,6 +129,9 @@ pub(super) struct Draw {
     /// The number of faults that may still strike in a recovery.
     recoveries_left: u64,
     new_point_one_in: u64,
+    reads: Reads,
+    /// The time of the load from which a call of the seed's rare kind fails, until one has.
+    rare_error_from: Option<Time>,
 }
 
 /// The number of the point of the first boot at which the fault of `seed` strikes. Any few
@@ -115,6 +162,13 @@ impl Draw {
             head_start: random.below(duration + duration / 4 + 1),
             used: 0,
             recoveries_left: faults / 2,
+            rare_error_from: Some(Random::new(scope.seed, "rare call").below(duration / 2 + 1)),
+            reads: Reads {
+                random: Random::new(scope.seed, "reads"),
+                recoveries: SmallMap::new(),
+                longest: 0,
+                left: faults / 2,
+            },
             new_point_one_in: NEW_POINT_ONE_IN[random.index(NEW_POINT_ONE_IN.len())],
             random,
         }
@@ -126,6 +180,7 @@ impl Draw {
         let target = self.random.below(self.longest_start + self.longest_start / 4 + 1);
         let target = if is_hit { Some(target) } else { None };
         self.starts.insert(node, Start { counted: 0, target });
+        self.reads.note_restart(node);
     }
 
     /// Whether a fault is due at a `visit` in a boot or a recovery. A point that is repeated counts
@@ -137,8 +192,7 @@ impl Draw {
         start.counted += u64::from(counts);
         self.longest_start = self.longest_start.max(start.counted);
         let is_allowed = visit.stage == Stage::FirstBoot || self.recoveries_left > 0;
-        let is_due = |target: &mut u64| *target < start.counted && !visit.kinds.is_empty();
-        let is_due = is_allowed && start.target.take_if(is_due).is_some();
+        let is_due = is_allowed && start.takes_fault(visit);
         self.recoveries_left -= u64::from(is_due && visit.stage == Stage::Recovery);
         is_due
     }
@@ -172,24 +226,46 @@ impl Draw {
         others
     }
 
+    /// Whether `visit` gets the disk error at the seed's rare kind of call.
+    fn is_due_at_rare_call(&mut self, scope: &Scope, visit: &Visit) -> bool {
+        visit.stage == Stage::Running
+            && visit.call == RARE_CALLS[(scope.seed % 4) as usize]
+            && visit.kinds.contains(&Nemesis::DiskError)
+            && self.rare_error_from.take_if(|from| Some(*from) <= visit.time).is_some()
+    }
+
+    fn disk_error(&mut self, scope: &Scope, visit: &Visit, may_last: bool) -> Effect {
+        let is_eio = self.random.one_in(2) || visit.call.only_reads();
+        Effect::DiskError {
+            error: if is_eio { DiskError::Eio } else { DiskError::Enospc },
+            is_lasting: may_last && self.random.one_in(2),
+            has_no_restart: scope.survives_disk_errors && self.random.one_in(2),
+        }
+    }
+
     /// The fault that strikes at `visit`, if any does.
     pub fn choose(&mut self, scope: &Scope, visit: &Visit) -> Option<Choice> {
+        let interval = time::from_seconds(scope.settings.nemesis_interval);
+        let short = SHORT_OUTAGE.min(interval);
+        if self.is_due_at_rare_call(scope, visit) {
+            // The restart comes soon, since a later call might store what this one has lost.
+            let effect = self.disk_error(scope, visit, false);
+            return Some(Choice { effect, length: short, others: Vec::new() });
+        }
         let is_due = match visit.stage {
+            Stage::Recovery if visit.call.only_reads() => self.reads.is_due(visit),
             Stage::FirstBoot | Stage::Recovery => self.is_due_in_start(visit),
             Stage::Running => self.is_due_in_load(scope, visit),
         };
         if !is_due {
             return None;
         }
-        let interval = time::from_seconds(scope.settings.nemesis_interval);
-        let short = SHORT_OUTAGE.min(interval);
         let long = 1 + self.random.below(2 * interval);
         let effect = match visit.kinds[self.random.index(visit.kinds.len())] {
             Nemesis::Crash => Effect::Crash,
             Nemesis::PowerLoss => Effect::PowerLoss,
             _ => {
-                let error = if self.random.one_in(2) { DiskError::Eio } else { DiskError::Enospc };
-                let effect = Effect::DiskError { error, is_lasting: self.random.one_in(2) };
+                let effect = self.disk_error(scope, visit, true);
                 return Some(Choice { effect, length: long.max(short), others: Vec::new() });
             }
         };

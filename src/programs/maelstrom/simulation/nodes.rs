@@ -254,7 +254,7 @@ impl Simulation<'_> {
             Fault::Crash { node } => self.crash(node),
             Fault::PowerLoss { node } => {
                 self.crash(node);
-                let loss = self.host.lose_power(node, self.plan).map_err(|error| {
+                let loss = self.host.lose_power(node, self.plan, self.now).map_err(|error| {
                     let name = self.run.names.of_node(node);
                     Stop::Incomplete(format!("the folder of {name} can't be rewritten: {error}"))
                 })?;

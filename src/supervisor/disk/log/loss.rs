@@ -1,9 +1,9 @@
 //! What a power loss makes of the log: in the disk's own directory, or in an image of it.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use seedbed_support::small::{SmallMap, SmallSet};
 
@@ -11,8 +11,9 @@ use super::{EditedFile, Entry, Log, Serial};
 use crate::disk::contents::Edit;
 use crate::disk::copy::Copier;
 use crate::disk::image::{Image, LostOperation};
+use crate::disk::inode::Inode;
 use crate::disk::outcome::{self, CrashOutcome, PAGE, Shape};
-use crate::disk::report::{Origin, PowerLoss, Revived};
+use crate::disk::report::{LostFile, Origin, PowerLoss, Revived};
 use crate::disk::writeback::{Change, Operation, Writeback};
 use crate::disk::{contents, names};
 
@@ -102,15 +103,48 @@ impl Log {
     pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<(PowerLoss, Revived)> {
         let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
         assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
-        let Log { model, has_overflowed, .. } = *self;
-        let mut empty = Log { model, has_overflowed, ..Log::default() };
+        let Log { model, has_overflowed, now, .. } = *self;
+        let mut empty = Log { model, has_overflowed, now, ..Log::default() };
         empty.inodes.separate_tmp.clone_from(&self.inodes.separate_tmp);
         let log = std::mem::replace(self, empty);
         let unsynced = log.unsynced();
         let outcomes = unsynced.not_kept(log.draw(seed, &unsynced));
         let dropped = outcomes.values().filter(|it| **it == CrashOutcome::Dropped).count();
         let (kept, torn) = (unsynced.serials.len() - outcomes.len(), outcomes.len() - dropped);
-        Ok((PowerLoss { kept, dropped, torn }, log.rewrite(directory, &outcomes, None)?))
+        let loss = PowerLoss { kept, dropped, torn, files: log.lost_files(&outcomes) };
+        Ok((loss, log.rewrite(directory, &outcomes, None)?))
+    }
+
+    /// The files of the operations that have these `outcomes`, with their real paths, from the
+    /// oldest operation on. The time of a write through a mapping is not known, so it is left out.
+    fn lost_files(&self, outcomes: &Outcomes) -> Vec<LostFile> {
+        let real = |inode: &Inode| fs::read_link(inode.path()).unwrap_or_default();
+        let mut lost: Vec<(Serial, (PathBuf, u64))> = Vec::new();
+        for EditedFile { inode, edits } in self.files.values() {
+            let mut path = None;
+            for entry in edits.iter().filter(|entry| outcomes.contains_key(&entry.serial)) {
+                if !matches!(entry.origin, Origin::Mapping { .. }) {
+                    let path = path.get_or_insert_with(|| real(inode)).clone();
+                    lost.push((entry.serial, (path, entry.time)));
+                }
+            }
+        }
+        for entry in &self.directory_operations {
+            if let Some(place) = entry.operation.places().last()
+                && outcomes.contains_key(&entry.serial)
+            {
+                lost.push((entry.serial, (real(&place.directory).join(&place.name), entry.time)));
+            }
+        }
+        let mut files: Vec<LostFile> = Vec::new();
+        for (path, time) in SmallMap::from_iter(lost).into_values() {
+            let age = self.now.saturating_sub(time) / 1_000;
+            match files.iter_mut().find(|file| file.path == path) {
+                Some(file) => file.ages.push(age),
+                None => files.push(LostFile { path, ages: vec![age] }),
+            }
+        }
+        files
     }
 
     /// The image of the power loss that `seed` draws.

@@ -9,7 +9,7 @@ use std::{fs, io};
 use seedbed_support::small::SmallMap;
 use seedbed_support::sorting::CompactSort;
 
-use super::{Recorder, Sync, Unlogged};
+use super::{Recorder, Sync, Syncer, Unlogged};
 use crate::disk::contents::{Edit, Undo};
 use crate::disk::file_system::FileSystem;
 use crate::disk::image::Image;
@@ -121,10 +121,10 @@ impl Recorder {
         self.log.add_edit(inode, undo, origin);
     }
 
-    /// Ends the sync of `thread` with a failure, in which `seed` decides which pages are lost.
+    /// Ends the sync of `syncer` with a failure, in which `seed` decides which pages are lost.
     /// Returns the files that the sync had to write, each with its file system.
-    pub fn fail_sync(&mut self, thread: i32, seed: u64) -> Vec<(Identity, FileSystem)> {
-        let Some(Sync { scope, end, .. }) = self.syncs.remove(&thread) else { return Vec::new() };
+    pub fn fail_sync(&mut self, syncer: Syncer, seed: u64) -> Vec<(Identity, FileSystem)> {
+        let Some(Sync { scope, end, .. }) = self.syncs.remove(&syncer) else { return Vec::new() };
         let scopes = match scope {
             Scope::FileSystem(_) | Scope::All if self.follows_linux() => {
                 self.log.edited_files(scope).map(Scope::File).collect()

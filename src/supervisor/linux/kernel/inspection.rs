@@ -55,7 +55,7 @@ impl Kernel {
             Event::Signals(_) => Awaited::Signal,
             Event::Child(_) => Awaited::Child,
             Event::Alone => Awaited::OtherThreads,
-            Event::Disk => Awaited::Disk,
+            Event::Disk | Event::Completions { .. } => Awaited::Disk,
             Event::Acknowledged(_) => Awaited::Acknowledgement,
             Event::Writer(_) | Event::Release { .. } => Awaited::Resource,
         }

@@ -9,6 +9,7 @@
 
 mod address_offsets;
 mod address_space;
+mod async_io;
 mod attribute_requests;
 mod breakpoint_stops;
 mod buffers;
@@ -92,6 +93,7 @@ use crate::time::Time;
 use crate::usage::Usage;
 use crate::{Failure, Launch, Output, Switch};
 use address_offsets::AddressOffsets;
+use async_io::AsyncIo;
 use busy_loops::LoopHeads;
 use clock_readings::ClockReadings;
 use denials::Denials;
@@ -177,6 +179,7 @@ pub(super) struct Kernel {
     tasks: Tasks,
     /// The program's timers, by their process and their id in it.
     timers: BTreeMap<(Id, TimerId), Timer>,
+    async_io: AsyncIo,
     signal_files: Vec<SignalFile>,
     process_files: Vec<ProcessFile>,
     arrivals: Arrivals,
@@ -354,6 +357,7 @@ impl Kernel {
             streams,
             tasks: Tasks::new(root),
             timers: BTreeMap::new(),
+            async_io: AsyncIo::default(),
             signal_files: Vec::new(),
             process_files: Vec::new(),
             arrivals: Arrivals::default(),

@@ -8,16 +8,17 @@ use std::sync::Arc;
 use nix::Result;
 use nix::sys::stat::fstat;
 
+use super::changes::open_flags;
 use super::descriptors::File;
 use super::disk::{DiskCall, errno_of, extent, length_of_copy, synced_mapping, written_file};
-use super::path_requests::{Named, Request, followed, path, real_path, request};
+use super::path_requests::{Named, Request, WORKING_DIRECTORY, followed, path, real_path, request};
 use super::thread::{Action, Syscall};
 use super::{Kernel, attribute_requests};
 use crate::disk::path_of;
 use crate::linux::arch::libc::*;
 use crate::namespace::TMP;
 use crate::output::Stream;
-use crate::point::{CallKind, Decision, Point};
+use crate::point::{CallKind, Decision, Extent, Point};
 
 /// The name that a point has for a file without one.
 const UNNAMED: &str = "(unnamed)";
@@ -57,7 +58,7 @@ impl Kernel {
 
     /// The point of a call of this `kind` on `file`. No restart finds a file without a name, but
     /// its calls can fail, and it may yet be linked or copied.
-    fn point_on(&self, kind: CallKind, file: &File) -> Option<Point> {
+    pub(super) fn point_on(&self, kind: CallKind, file: &File) -> Option<Point> {
         let real = fs::read_link(path_of(&file.fd)).ok()?;
         if !self.disk_follows_linux() {
             let has_name = fstat(&file.fd).is_ok_and(|status| status.st_nlink > 0);
@@ -94,6 +95,32 @@ impl Kernel {
             None => self.streams.find(&file) == Some(Stream::Stdout),
         };
         if is_send { Some(Point { kind: CallKind::Send, path: None, to: None }) } else { None }
+    }
+
+    /// Whether the observer wants the calls that open or read a file.
+    pub(super) fn observes_reads(&self) -> bool {
+        self.devices.observer.as_ref().is_some_and(|observer| observer.observes_reads())
+    }
+
+    /// The point of a `call` that opens or reads a regular file, if such calls are observed. Its
+    /// path is translated already.
+    pub(super) fn point_of_reading(&self, call: &Syscall) -> Option<Point> {
+        let [first, second, ..] = call.arguments();
+        let named = match call.number() {
+            _ if !self.observes_reads() => return None,
+            SYS_read | SYS_readv | SYS_pread64 | SYS_preadv => {
+                let file = self.file(call).ok().filter(|file| file.kind() == S_IFREG)?;
+                return self.point_on(CallKind::Read, &file);
+            }
+            SYS_open => (WORKING_DIRECTORY, first),
+            SYS_openat | SYS_openat2 => (first, second),
+            _ => return None,
+        };
+        if open_flags(call)? & (O_PATH | O_EXCL) != 0 {
+            return None;
+        }
+        let real = followed(call, path(call, named).ok()?).canonicalize().ok()?;
+        self.point_at(CallKind::Open, &real).filter(|_| real.is_file())
     }
 
     /// The point of a `call` that changes an attribute of a file. Only a machine with private files
@@ -161,6 +188,21 @@ impl Kernel {
         self.point_at(kind, &real)
     }
 
+    /// The point that `find` gives for `call`, if there is one, and what the observer decides there.
+    pub(super) fn decide(
+        &self,
+        call: &Syscall,
+        find: FindPoint<'_>,
+        extent: &dyn Fn(CallKind) -> Option<Extent>,
+    ) -> Option<(Arc<Point>, Decision)> {
+        let observer = self.devices.observer.as_ref().filter(|_| !call.is_resumed)?;
+        let point = find(self, call).map(Arc::new);
+        self.devices.disk.iter().for_each(|disk| disk.recorder().note_point(point.clone()));
+        let point = point?;
+        let decision = observer.decide(&point, &|| extent(point.kind));
+        Some((point, decision))
+    }
+
     /// Asks the observer about `call`, if `find` says that it is at a point. `None` leaves the call
     /// to its usual handler.
     pub(super) fn observe(
@@ -168,14 +210,9 @@ impl Kernel {
         call: &mut Syscall,
         find: FindPoint<'_>,
     ) -> Result<Option<Action>> {
-        let Some(observer) = self.devices.observer.clone().filter(|_| !call.is_resumed) else {
-            return Ok(None);
-        };
-        let point = find(self, call).map(Arc::new);
-        self.devices.disk.iter().for_each(|disk| disk.recorder().note_point(point.clone()));
-        let Some(point) = point else { return Ok(None) };
-        let descriptors = &self.tasks.processes[&call.process].descriptors;
-        match observer.decide(&point, &|| extent(call, point.kind, descriptors)) {
+        let extent = |kind| extent(call, kind, &self.tasks.processes[&call.process].descriptors);
+        let Some((point, decision)) = self.decide(call, find, &extent) else { return Ok(None) };
+        match decision {
             Decision::Shorten(length) => self.shorten(call, length).map(|()| None),
             Decision::Proceed => Ok(None),
             Decision::Stop => Ok(Some(Action::Stop(Point::clone(&point)))),

@@ -145,6 +145,7 @@ impl Kernel {
             .insert(process, Thread { apparent_ids, test, ..Thread::new(tracee, process) });
         self.delay(process, delay)?;
         self.timers.retain(|(owner, id), _| *owner != process || !matches!(id, TimerId::Posix(_)));
+        self.async_io.forget(process);
         self.process(process)?.descriptors.forget(&(0..=u32::MAX));
         self.releases += 1;
         tracee.run_to_call_boundary()?;
@@ -197,6 +198,7 @@ impl Kernel {
         self.releases += 1;
         self.tasks.forget_threads(id);
         self.timers.retain(|(owner, _), _| *owner != id);
+        self.async_io.forget(id);
         let reaper = self.tasks.reaper_from(parent);
         let orphans =
             Vec::from_iter(self.tasks.zombies.extract_if(.., |zombie| zombie.parent == id));

@@ -104,6 +104,7 @@ impl Kernel {
                     || !self.tasks.has_child(call.process, *selector)
             }
             Event::Alone => self.tasks.threads_of(call.process).nth(1).is_none(),
+            Event::Completions { context, count } => self.async_io.has_completed(*context, *count),
             Event::Acknowledged(socket) => !self.lingers(*socket),
             Event::Writer(pipe) => locks::has_writer(pipe),
             Event::Release { count } => self.releases > *count,
@@ -208,7 +209,9 @@ impl Kernel {
             Action::Pass => return Ok(true),
             Action::Repeat => return call.tracee.rewind_call(call.registers).map(|()| true),
             Action::Return(result) => {
-                let is_alone = self.tasks.threads.len() == 1 && self.timers.is_empty();
+                let is_alone = self.tasks.threads.len() == 1
+                    && self.timers.is_empty()
+                    && self.async_io.next_completion().is_none();
                 return call.answer(result).map(|()| self.scheduler.keeps_slice(is_alone));
             }
             Action::Executed(result) => return call.finish(result).map(|()| !is_observed),

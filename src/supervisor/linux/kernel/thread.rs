@@ -5,6 +5,7 @@ use std::rc::Rc;
 use nix::poll::PollFlags;
 use nix::{Result, libc};
 
+use super::async_io::ContextId;
 use super::descriptors::File;
 use crate::linux::affinity::Placement;
 use crate::linux::arch::{NO_CALL, Registers};
@@ -196,7 +197,8 @@ pub(super) struct Syscall {
     pub deadline: Option<Deadline>,
     /// The number of bytes that the call has written or read so far, of its current message.
     pub written: usize,
-    /// The number of messages that a `sendmmsg` or a `recvmmsg` has completed.
+    /// The number of messages that a `sendmmsg` or a `recvmmsg` has completed, or of the requests
+    /// that an `io_submit` has.
     pub messages: u32,
     /// The arguments with which the call is handled, if they are not the program's.
     pub replaced_arguments: Option<[u64; 6]>,
@@ -352,6 +354,8 @@ pub(super) enum Event {
     /// No event: the wait ends at its deadline, when the disk's sync is done. No signal ends this
     /// wait.
     Disk,
+    /// This `context` of asynchronous I/O has `count` completed requests, or has been destroyed.
+    Completions { context: ContextId, count: usize },
     /// The peer of this socket has acknowledged all that was sent.
     Acknowledged(SocketId),
     /// A writer has opened the named pipe of which the tracer holds this end.

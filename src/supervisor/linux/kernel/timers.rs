@@ -256,12 +256,15 @@ impl Kernel {
         Ok(Action::Return(0))
     }
 
+    /// The time at which the next timer expires, or the next asynchronous request completes.
     pub(super) fn next_timer(&self) -> Option<Time> {
-        self.timers.values().filter_map(|timer| self.clock.due(timer.deadline)).min()
+        let expirations = self.timers.values().filter_map(|timer| self.clock.due(timer.deadline));
+        expirations.chain(self.async_io.next_completion()).min()
     }
 
     pub(super) fn expire_timers(&mut self) -> Result<()> {
         let now = self.clock.now();
+        self.async_io.complete(now);
         while let Some((&key, timer)) = self
             .timers
             .iter_mut()

@@ -16,6 +16,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::libc::{self, MAP_PRIVATE, MAP_SHARED, PROT_READ, PROT_WRITE};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, MemfdFlags, Mode, RenameFlags};
+use rustix::io::ReadWriteFlags;
 use seedbed_supervisor::disk::{Disk, Image};
 use seedbed_supervisor::local::{Devices, LocalProcess, Tracer, with_tracer};
 use seedbed_supervisor::point::{CallKind, Decision, DiskError, Extent, Observer, Point};
@@ -34,6 +35,8 @@ pub struct Points {
     pub shortens: Cell<bool>,
     /// Whether a step ends at each point of a file.
     pub stops: Cell<bool>,
+    /// Whether the calls that open or read a file are points.
+    pub has_reads: Cell<bool>,
 }
 
 impl Observer for Points {
@@ -53,6 +56,10 @@ impl Observer for Points {
         }
         if self.stops.get() { Decision::Stop } else { Decision::Proceed }
     }
+
+    fn observes_reads(&self) -> bool {
+        self.has_reads.get()
+    }
 }
 
 pub struct Machine<'a> {
@@ -62,15 +69,23 @@ pub struct Machine<'a> {
     tracer: &'a Tracer,
     launch: Launch,
     process: LocalProcess,
-    now: u64,
+    pub now: u64,
 }
 
 pub fn with_machine(disk: fn(&Path) -> io::Result<Disk>, test: impl Fn(&mut Machine<'_>) + Sync) {
+    with_machine_under(Rules::V2, disk, test);
+}
+
+pub fn with_machine_under(
+    rules: Rules,
+    disk: fn(&Path) -> io::Result<Disk>,
+    test: impl Fn(&mut Machine<'_>) + Sync,
+) {
     let mut launch = guest(interpret);
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("node");
     fs::create_dir(&folder).unwrap();
-    (launch.folder, launch.rules) = (folder.clone(), Rules::V2);
+    (launch.folder, launch.rules) = (folder.clone(), rules);
     let work = |tracer: &Tracer| {
         let disk = disk(&folder).unwrap();
         let points = Rc::default();
@@ -183,12 +198,12 @@ fn number(word: &str) -> u64 {
     word.parse().unwrap()
 }
 
-fn open(path: &str, flags: i32) -> io::Result<File> {
+pub fn open(path: &str, flags: i32) -> io::Result<File> {
     File::options().read(true).write(true).custom_flags(flags).open(path)
 }
 
 #[expect(unsafe_code, reason = "no wrapper makes exactly these calls")]
-fn syscall(number: i64, arguments: &[i64]) -> io::Result<i64> {
+pub fn syscall(number: i64, arguments: &[i64]) -> io::Result<i64> {
     let [a, b, c, d, e, f] = std::array::from_fn(|at| arguments.get(at).copied().unwrap_or(0));
     // SAFETY: the callers' pointers are valid, and they change only mappings that they have made.
     Ok(Errno::result(unsafe { libc::syscall(number, a, b, c, d, e, f) })?)
@@ -225,6 +240,13 @@ pub fn change_file(words: &[&str]) -> io::Result<()> {
         ["pwritev", path, at, one, other] => {
             nix::sys::uio::pwritev(open(path, 0)?, &slices(one, other), number(at) as i64)?;
         }
+        ["pwritev2", path, at, flags, bytes] => {
+            let flags = ReadWriteFlags::from_bits_retain(number(flags) as u32);
+            let bytes = [IoSlice::new(bytes.as_bytes())];
+            rustix::io::pwritev2(open(path, 0)?, &bytes, at.parse().unwrap_or(u64::MAX), flags)?;
+        }
+        ["read", path] => _ = open(path, 0)?.read_at(&mut [0], 0)?,
+        ["async", ref rest @ ..] => super::async_io::interpret(rest)?,
         ["copy", from, to, at] => {
             let (from, to) = (open(from, 0)?, open(to, 0)?);
             rustix::fs::copy_file_range(from, None, to, Some(&mut number(at)), 3)?;

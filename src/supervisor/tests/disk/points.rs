@@ -1,8 +1,10 @@
 //! Which system calls are points, and what a step does that ends at one.
 
+use seedbed_supervisor::Rules;
 use seedbed_supervisor::disk::Disk;
+use seedbed_supervisor::point::CallKind;
 
-use super::interpreter::with_machine;
+use super::interpreter::{with_machine, with_machine_under};
 
 #[test]
 fn each_call_that_changes_or_syncs_a_file_is_one_point() {
@@ -25,6 +27,29 @@ fn each_call_that_changes_or_syncs_a_file_is_one_point() {
                 machine.run(script);
                 assert_eq!(machine.points.seen.take().join("; "), expected, "{script}");
             }
+        }
+    });
+}
+
+#[test]
+fn opening_and_reading_are_points_on_request_and_each_kind_can_fail() {
+    with_machine_under(Rules::V6, super::writeback::posix, |machine| {
+        machine.reset(&[("f", b"old"), ("d/", b"")]);
+        machine.run("read f");
+        assert_eq!(machine.points.seen.take(), [""; 0]);
+        machine.points.has_reads.set(true);
+        machine.restart();
+        machine.run("read f; create g; fsync d; read /dev/zero");
+        assert_eq!(machine.points.seen.take(), ["open f", "read f", "create g", "sync d"]);
+        for (kind, script) in [
+            (CallKind::Open, "failing create f"),
+            (CallKind::Read, "failing read f"),
+            (CallKind::Create, "failing mkdir e"),
+            (CallKind::Rename, "failing rename g f"),
+        ] {
+            machine.points.failing.set(Some(kind));
+            machine.run(script);
+            assert_eq!(machine.listing(), "d/ f=old g=", "{script}");
         }
     });
 }

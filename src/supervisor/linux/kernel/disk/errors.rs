@@ -12,7 +12,7 @@ use nix::libc::{SYS_msync, SYS_sync, SYS_syncfs};
 use rand_chacha::rand_core::Rng;
 
 use super::written_file;
-use crate::disk::{Identity, Recorder};
+use crate::disk::{Identity, Recorder, Syncer};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::File;
 use crate::linux::kernel::thread::Syscall;
@@ -36,28 +36,60 @@ fn take_mark(file: &File) -> Option<DiskError> {
     set_io_signal(&file.fd, 0).ok().and(Some(error))
 }
 
+/// Takes the error of an earlier sync that the next sync of `file` has to report, if there is one.
+fn take_error_of(file: &File, recorder: &mut Recorder) -> Option<DiskError> {
+    recorder.unseen_errors.as_mut()?.of_files.remove(&file.identity()).or(take_mark(file))
+}
+
 impl Kernel {
     /// Ends the sync of `call` with `error`, and leaves that error for the other syncs that see it.
     pub(in crate::linux::kernel) fn fail_sync(&mut self, call: &Syscall, error: DiskError) {
         let Some(disk) = self.devices.disk.clone() else { return };
         let recorder = &mut *disk.recorder();
-        let files = recorder.fail_sync(call.tracee.0.as_raw(), self.scheduler.random.next_u64());
-        if !recorder.follows_linux() {
+        // The description of a mapping is not known, and must not get its error twice.
+        self.leave_error(recorder, call.syncer(), error, call.number() != SYS_msync);
+        self.take_earlier_error(call, recorder);
+    }
+
+    /// Ends the sync of `file` by the asynchronous request `syncer`, with `error` if that is given.
+    /// Returns the error that the request reports.
+    pub(in crate::linux::kernel) fn end_async_sync(
+        &mut self,
+        syncer: Syncer,
+        file: &File,
+        error: Option<DiskError>,
+    ) -> Option<DiskError> {
+        let Some(disk) = self.devices.disk.clone() else { return error };
+        let recorder = &mut *disk.recorder();
+        match error {
+            Some(error) => self.leave_error(recorder, syncer, error, true),
+            None => _ = recorder.end_sync(syncer, true),
+        }
+        error.or(take_error_of(file, recorder))
+    }
+
+    /// Fails the sync of `syncer`, and leaves its `error` for `syncfs`, and perhaps
+    /// `for_descriptions`.
+    fn leave_error(
+        &mut self,
+        recorder: &mut Recorder,
+        syncer: Syncer,
+        error: DiskError,
+        for_descriptions: bool,
+    ) {
+        let files = recorder.fail_sync(syncer, self.scheduler.random.next_u64());
+        if !recorder.follows_linux() || files.is_empty() {
             return;
         }
-        if !files.is_empty() {
-            let unseen = recorder.unseen_errors.get_or_insert_default();
-            unseen.of_file_systems.extend(files.iter().map(|(_, it)| (*it, error)));
+        let unseen = recorder.unseen_errors.get_or_insert_default();
+        unseen.of_file_systems.extend(files.iter().map(|(_, it)| (*it, error)));
+        if for_descriptions {
             let files = Vec::from_iter(files.into_iter().map(|(file, _)| file));
-            // The description of a mapping is not known, and must not get its error twice.
-            if call.number() != SYS_msync {
-                unseen.of_files.extend(files.iter().map(|file| (*file, error)));
-                for file in self.descriptions_of(&files).filter(|it| io_signal(&it.fd) == Ok(0)) {
-                    let _ = set_io_signal(&file.fd, mark_of(error));
-                }
+            unseen.of_files.extend(files.iter().map(|file| (*file, error)));
+            for file in self.descriptions_of(&files).filter(|it| io_signal(&it.fd) == Ok(0)) {
+                let _ = set_io_signal(&file.fd, mark_of(error));
             }
         }
-        self.take_earlier_error(call, recorder);
     }
 
     /// The descriptions by which any process has one of `files` open.
@@ -86,7 +118,7 @@ impl Kernel {
             }
             _ => {
                 let file = written_file(call, &self.tasks.processes[&call.process].descriptors)?;
-                unseen.of_files.remove(&file.identity()).or(take_mark(&file))
+                take_error_of(&file, recorder)
             }
         }
     }

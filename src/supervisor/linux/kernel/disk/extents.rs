@@ -65,7 +65,7 @@ pub(in crate::linux::kernel) fn length_of_copy(
 ///
 /// Linux stops at the end of a page. An append that continues a page is cut in its middle, because
 /// it would cross the end of that page if the earlier appends were longer.
-fn short_length(file: &File, offset: u64, length: u64) -> Option<u64> {
+pub(in crate::linux::kernel) fn short_length(file: &File, offset: u64, length: u64) -> Option<u64> {
     let rest_of_page = PAGE - offset % PAGE;
     if length > rest_of_page {
         return Some(rest_of_page + (length - rest_of_page) / 2 / PAGE * PAGE);
@@ -79,7 +79,7 @@ impl Kernel {
     /// Replaces the arguments of a write, so that it stores only `length` bytes.
     pub(in crate::linux::kernel) fn shorten(&self, call: &mut Syscall, length: u64) -> Result<()> {
         match (call.number(), call.arguments()) {
-            (SYS_writev | SYS_pwritev, [_, address, count, ..]) => {
+            (SYS_writev | SYS_pwritev | SYS_pwritev2, [_, address, count, ..]) => {
                 let (mut buffers, mut left) = (call.tracee.read_iovecs(address, count)?, length);
                 buffers.retain_mut(|buffer| {
                     buffer.len = buffer.len.min(left);

@@ -22,13 +22,14 @@ use rand_chacha::rand_core::Rng;
 use super::Kernel;
 use super::jitter::Jitter;
 use super::thread::{Action, Event, Syscall, Wait};
-use crate::disk::{Identity, Recorder, Scope, path_of};
+use crate::disk::{Identity, Recorder, Scope, Syncer, path_of};
 use crate::linux::arch::libc::*;
 use crate::time::{MICROSECOND, Time};
 pub(super) use errors::errno_of;
-pub(super) use extents::{extent, length_of_copy};
+pub(super) use extents::{extent, length_of_copy, short_length};
 pub(super) use mappings::synced_mapping;
-pub(super) use writes::{position, written_file};
+use writes::flags_of_write;
+pub(super) use writes::{appends, is_synchronous, length, position, written_file};
 
 const SYNC_MIN: Time = MICROSECOND.times(500);
 const SYNC_MAX: Time = MICROSECOND.times(5_000);
@@ -58,7 +59,31 @@ impl DiskCall {
     }
 }
 
+impl Syscall {
+    /// The thread of this call, as the one that waits for a sync.
+    fn syncer(&self) -> Syncer {
+        Syncer::Thread(self.tracee.0.as_raw())
+    }
+}
+
+/// Removes the flags from a `pwritev2` whose effects depend on the host's cache and device.
+fn ignore_hints(call: &mut Syscall) {
+    let hints = flags_of_write(call) & (RWF_NOWAIT | RWF_HIPRI);
+    if hints != 0 {
+        call.replace_argument(5, (flags_of_write(call) & !hints) as u64);
+    }
+}
+
 impl Kernel {
+    /// Handles a `pwritev2` that no disk has handled.
+    pub(super) fn write_with_flags(&mut self, call: &mut Syscall) -> Result<Action> {
+        if self.file(call)?.kind() != S_IFREG {
+            return Err(Errno::ENOSYS);
+        }
+        ignore_hints(call);
+        Ok(Action::Pass)
+    }
+
     /// Handles `call`, which is of this `kind`, for the disk. `None` leaves the call to its usual
     /// handler.
     pub(super) fn disk_call(
@@ -68,7 +93,8 @@ impl Kernel {
     ) -> Result<Option<Action>> {
         let Some(disk) = self.devices.disk.clone() else { return Ok(None) };
         let recorder = &mut *disk.recorder();
-        if let Some(result) = recorder.end_sync(call.tracee.0.as_raw(), call.deadline.is_some()) {
+        recorder.set_time(self.clock.now());
+        if let Some(result) = recorder.end_sync(call.syncer(), call.deadline.is_some()) {
             let error = self.take_earlier_error(call, recorder);
             return error.map_or(Ok(Some(Action::Return(result))), |error| Err(errno_of(error)));
         }
@@ -125,13 +151,17 @@ impl Kernel {
         Ok(scope.map(|scope| self.wait_for_sync(call, recorder, scope, 0)))
     }
 
-    fn write_to_disk(&mut self, call: &Syscall, recorder: &mut Recorder) -> Result<Option<Action>> {
+    fn write_to_disk(
+        &mut self,
+        call: &mut Syscall,
+        recorder: &mut Recorder,
+    ) -> Result<Option<Action>> {
         let descriptors = &self.tasks.processes[&call.process].descriptors;
         let Some(file) = written_file(call, descriptors) else {
             return Ok(None);
         };
-        // `O_SYNC` includes this flag.
-        let is_synchronous = file.flags()?.contains(OFlag::O_DSYNC);
+        ignore_hints(call);
+        let is_synchronous = is_synchronous(&file, flags_of_write(call))?;
         let result = match recorder.is_recording() {
             true => writes::execute(call, &file, descriptors, recorder)?,
             false if is_synchronous => call.execute(call.number(), &call.arguments())?,
@@ -150,11 +180,18 @@ impl Kernel {
         scope: Scope,
         result: i64,
     ) -> Action {
-        recorder.begin_sync(call.tracee.0.as_raw(), scope, result);
+        recorder.begin_sync(call.syncer(), scope, result);
+        let duration = self.draw_duration_of_sync();
+        Action::Wait(Wait {
+            event: Event::Disk,
+            deadline: self.clock.after(Some(duration)),
+            mask: 0,
+        })
+    }
+
+    pub(super) fn draw_duration_of_sync(&mut self) -> Time {
         let duration = SYNC_MIN
             + Time::from_nanos(self.scheduler.random.next_u32().into()) % (SYNC_MAX - SYNC_MIN);
-        let delay = self.jitter.as_mut().map_or(Time::ZERO, Jitter::delay_of_sync);
-        let deadline = self.clock.after(Some(duration + delay));
-        Action::Wait(Wait { event: Event::Disk, deadline, mask: 0 })
+        duration + self.jitter.as_mut().map_or(Time::ZERO, Jitter::delay_of_sync)
     }
 }

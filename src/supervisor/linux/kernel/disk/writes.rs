@@ -22,6 +22,23 @@ pub(in crate::linux::kernel) fn written_file(
     descriptors.get(fd).ok().filter(|file| file.kind() == S_IFREG)
 }
 
+/// The flags of `call`, such as `RWF_DSYNC`, if it is a `pwritev2`.
+pub(in crate::linux::kernel) fn flags_of_write(call: &Syscall) -> i32 {
+    if call.number() == SYS_pwritev2 { call.arguments()[5] as i32 } else { 0 }
+}
+
+/// Whether a write to `file` with these `flags` of `pwritev2` ends only when it is durable.
+pub(in crate::linux::kernel) fn is_synchronous(file: &File, flags: i32) -> Result<bool> {
+    // `O_SYNC` includes `O_DSYNC`.
+    Ok(flags & (RWF_DSYNC | RWF_SYNC) != 0 || file.flags()?.contains(OFlag::O_DSYNC))
+}
+
+/// Whether a write to `file` with these `flags` of `pwritev2` goes to the end of the file.
+pub(in crate::linux::kernel) fn appends(file: &File, flags: i32) -> Result<bool> {
+    let is_of_file = flags & RWF_NOAPPEND == 0 && file.flags()?.contains(OFlag::O_APPEND);
+    Ok(is_of_file || flags & RWF_APPEND != 0)
+}
+
 /// Lets Linux run `call` on the regular `file`, tells `recorder` about the edit, and returns the
 /// call's result.
 pub(super) fn execute(
@@ -43,7 +60,7 @@ pub(super) fn execute(
     recorder.edit(&path_of(&file.fd), edit, || call.execute(call.number(), &call.arguments()))
 }
 
-pub(super) fn length(file: &File) -> Result<u64> {
+pub(in crate::linux::kernel) fn length(file: &File) -> Result<u64> {
     Ok(fstat(&file.fd)?.st_size as u64)
 }
 
@@ -60,6 +77,7 @@ fn allocation(file: &File, mode: i32, start: u64, end: u64) -> Result<Edit> {
 pub(in crate::linux::kernel) fn position(call: &Syscall, file: &File) -> Result<u64> {
     match call.number() {
         SYS_pread64 | SYS_preadv | SYS_pwrite64 | SYS_pwritev => Ok(call.arguments()[3]),
+        SYS_pwritev2 if call.arguments()[3] != u64::MAX => Ok(call.arguments()[3]),
         _ => lseek(&file.fd, 0, Whence::SeekCur).map(i64::cast_unsigned),
     }
 }
@@ -68,7 +86,7 @@ pub(in crate::linux::kernel) fn position(call: &Syscall, file: &File) -> Result<
 /// offset of a `pwrite`.
 pub(super) fn offset(call: &Syscall, file: &File) -> Result<u64> {
     match (call.number(), call.arguments()[3]) {
-        _ if file.flags()?.contains(OFlag::O_APPEND) => length(file),
+        _ if appends(file, flags_of_write(call))? => length(file),
         (SYS_copy_file_range, address @ 1..) => call.tracee.read_value(address),
         // Some files of `/proc` have no offset.
         _ => Ok(position(call, file).unwrap_or(0)),
@@ -78,7 +96,7 @@ pub(super) fn offset(call: &Syscall, file: &File) -> Result<u64> {
 /// The most bytes that a call may write.
 pub(super) fn count(call: &Syscall, descriptors: &Descriptors) -> Result<u64> {
     match (call.number(), call.arguments()) {
-        (SYS_writev | SYS_pwritev, [_, address, count, ..]) => {
+        (SYS_writev | SYS_pwritev | SYS_pwritev2, [_, address, count, ..]) => {
             let buffers = call.tracee.read_iovecs(address, count)?;
             Ok(buffers.iter().map(|buffer| buffer.len).fold(0, u64::saturating_add))
         }

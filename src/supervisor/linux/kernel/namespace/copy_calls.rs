@@ -141,8 +141,8 @@ impl Kernel {
         }
     }
 
-    /// Refuses a call whose path is not translated, and so would reach the host's file. The error
-    /// is that of a Linux without the call, which programs are prepared for.
+    /// Refuses a call that would reach the host's file, or a placeholder without its contents. The
+    /// error is that of a Linux without the call, which programs are prepared for.
     pub(in crate::linux::kernel) fn refuse_untranslated(
         &mut self,
         _: &mut Syscall,

@@ -47,9 +47,8 @@ fn enlarged_descriptor(call: &Syscall) -> Option<i32> {
     match call.number() {
         // The machine's own disk has no room for such a request either.
         SYS_fallocate if fourth > FREE_SPACE => None,
-        SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_fallocate | SYS_sendfile => {
-            Some(first as i32)
-        }
+        SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_pwritev2 | SYS_fallocate
+        | SYS_sendfile => Some(first as i32),
         SYS_copy_file_range | SYS_splice => Some(third as i32),
         _ => None,
     }

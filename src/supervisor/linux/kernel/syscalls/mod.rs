@@ -110,6 +110,7 @@ fn is_unsupported(call: &Syscall, error: Errno, behaviours: &Behaviours) -> bool
         libc::SYS_bind => error == Errno::EACCES,
         libc::SYS_futex | libc::SYS_signalfd | libc::SYS_signalfd4 => error == Errno::ENOSYS,
         libc::SYS_recvmmsg | libc::SYS_sendmmsg => error == Errno::ENOSYS,
+        libc::SYS_io_setup | libc::SYS_pwritev2 => error == Errno::ENOSYS,
         number => matches!(row_of(number).under(behaviours).0, Treatment::Unsupported),
     }
 }
@@ -148,7 +149,9 @@ pub(super) fn trapped(behaviours: &Behaviours, devices: &Devices) -> Trapped {
     let has_copies = private.is_some_and(|it| it.copies.get().is_some());
     let notes_changes =
         behaviours.notes_file_changes && (has_private_files || devices.outside.is_some());
+    let observes_reads = devices.observer.as_ref().is_some_and(|it| it.observes_reads());
     for (number, row) in numbered_rows() {
+        let is_open = matches!(number, libc::SYS_open | libc::SYS_openat);
         let (treatment, filter) = row.under(behaviours);
         let is_change =
             |(_, call): &(Filter, DiskCall)| call.changes_files() || number == libc::SYS_mmap;
@@ -158,6 +161,7 @@ pub(super) fn trapped(behaviours: &Behaviours, devices: &Devices) -> Trapped {
             devices.namespace.as_ref().and(row.namespace).map(|(filter, _)| filter),
             if has_private_files { row.private.map(|_| Filter::Always) } else { None },
             if has_copies { row.copies.map(|(filter, _)| filter) } else { None },
+            if observes_reads && is_open { Some(Filter::Always) } else { None },
             row.disk
                 .filter(|it| devices.disk.is_some() || notes_changes && is_change(it))
                 .map(|it| it.0),
@@ -186,6 +190,7 @@ impl Kernel {
         let row = row_of(call.number());
         call.replaced_arguments = None;
         self.record_call(call);
+        let disk_call = row.disk_call(&self.behaviours);
         let mut changes = Vec::new();
         let action = if let Some(action) = self.observe(call, &Kernel::point_of_transfer)? {
             action
@@ -197,15 +202,17 @@ impl Kernel {
             action
         } else if let Err(error) = self.refuse_crossing(call) {
             return Err(error);
+        } else if let Some(action) = self.observe(call, &Kernel::point_of_reading)? {
+            action
         } else if let Some(action) = self.observe(call, &Kernel::point_of_attribute)? {
             action
-        } else if let Some((_, kind)) = row.disk
+        } else if let Some(kind) = disk_call
             && let Some(action) =
                 self.observe(call, &|kernel, call| kernel.point_of_disk_call(call, kind))?
         {
             action
         } else {
-            changes = self.begin_changes(call, row.disk.map(|it| it.1));
+            changes = self.begin_changes(call, disk_call);
             let treated = self.treat(call, row);
             treated.inspect_err(|errno| self.check_space(call, &changes, -(*errno as i64)))?
         };
@@ -237,7 +244,7 @@ impl Kernel {
 
     /// Handles a call that neither the network interface nor the namespace has answered.
     fn treat(&mut self, call: &mut Syscall, row: &Row) -> nix::Result<Action> {
-        if let Some(action) = self.disk_call(call, row.disk.map(|it| it.1))? {
+        if let Some(action) = self.disk_call(call, row.disk_call(&self.behaviours))? {
             return Ok(action);
         } else if let Some(handler) = row.private
             && self.private_files().is_some()

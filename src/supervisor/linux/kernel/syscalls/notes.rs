@@ -21,9 +21,11 @@ pub(super) enum Note {
     Priorities,
     Ignored,
     Syncs,
+    AsyncIo,
     // Tracked calls
     Descriptors,
     PositionedReads,
+    WritesWithFlags,
     Code,
     Images,
     Opening,
@@ -109,12 +111,20 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "The call returns 0, and has no effect."),
         (Note::Syncs,
             "Without a disk, the call returns 0 at once."),
+        (Note::AsyncIo,
+            "A request reads, writes or syncs a regular file, and any other fails with `EINVAL`. \
+             Data is transferred within `io_submit`. A sync or a synchronous write takes time, and \
+             is durable only once its event has been read. An [existing test](existing-tests.md) \
+             gets `ENOSYS`."),
     ]),
     ("Run by Linux, and tracked", &[
         (Note::Descriptors,
             "The supervisor notes which descriptors are closed."),
         (Note::PositionedReads,
             "Reads of the random devices return bytes from the seed."),
+        (Note::WritesWithFlags,
+            "`RWF_NOWAIT` and `RWF_HIPRI` are ignored. The call fails with `ENOSYS` unless its \
+             file is regular."),
         (Note::Code,
             "The supervisor makes `cpuid`, `rdrand` and `rdseed` trap in a mapped library, and \
              otherwise the call is like `munmap`."),
@@ -160,7 +170,7 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
              Files repeat within the node's folder, unless the disk is full. A disk that can lose \
              power refuses `RENAME_WHITEOUT`, and the modes of `fallocate` that move data."),
         (Note::NoContext,
-            "The call needs a context that only a refused call creates, so it always fails."),
+            "The call needs a context that Linux never gets to create, so it always fails."),
         (Note::NotInLinux,
             "Linux does not offer the call to programs on x86-64, so it always has the same \
              error or signal."),

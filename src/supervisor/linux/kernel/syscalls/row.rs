@@ -102,6 +102,12 @@ impl Row {
         if matches!(self.under(behaviours).0, Treatment::Unsupported) { None } else { Some(call) }
     }
 
+    /// What the call means to a disk. That gets no unsupported call.
+    pub fn disk_call(&self, behaviours: &Behaviours) -> Option<DiskCall> {
+        let (_, call) = self.disk?;
+        if matches!(self.under(behaviours).0, Treatment::Unsupported) { None } else { Some(call) }
+    }
+
     /// Gives the call to `handler` on a machine with private files, once its paths are translated.
     pub const fn private(self, handler: Handler) -> Row {
         Row { private: Some(handler), ..self }

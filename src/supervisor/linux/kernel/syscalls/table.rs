@@ -259,10 +259,12 @@ pub(super) static TABLE: &[Row] = &[
     emulated("sched_setaffinity", Kernel::ignore, Ignored),
     emulated("sched_getaffinity", Kernel::sched_getaffinity, FixedValues),
     passed("set_thread_area", NotInLinux),
-    unsupported("io_setup"),
-    passed("io_destroy", NoContext),
-    passed("io_getevents", NoContext),
-    passed("io_submit", NoContext),
+    emulated("io_setup", Kernel::io_setup, AsyncIo)
+        .without(|it| it.has_async_io, UNSUPPORTED)
+        .on_copy(Kernel::refuse_untranslated),
+    emulated("io_destroy", Kernel::io_destroy, AsyncIo).without(|it| it.has_async_io, PASSED),
+    emulated("io_getevents", Kernel::io_getevents, AsyncIo).without(|it| it.has_async_io, PASSED),
+    emulated("io_submit", Kernel::io_submit, AsyncIo).without(|it| it.has_async_io, PASSED),
     passed("io_cancel", NoContext),
     passed("get_thread_area", NotInLinux),
     passed("lookup_dcookie", NotInLinux),
@@ -406,12 +408,14 @@ pub(super) static TABLE: &[Row] = &[
     passed("mlock2", Inherited),
     passed("copy_file_range", Files).on_disk(DiskCall::Write).on_copy(Kernel::fill_sources),
     unsupported("preadv2"),
-    unsupported("pwritev2"),
+    tracked("pwritev2", Kernel::write_with_flags, WritesWithFlags)
+        .without(|it| it.has_async_io, UNSUPPORTED)
+        .on_disk(DiskCall::Write),
     passed("pkey_mprotect", Memory).on_disk_if(MAKES_WRITABLE, DiskCall::Mapping),
     passed("pkey_alloc", HostState),
     passed("pkey_free", HostState),
     passed("statx", Metadata).paths(&[1]).private(Kernel::statx),
-    passed("io_pgetevents", NoContext),
+    emulated("io_pgetevents", Kernel::io_getevents, AsyncIo).without(|it| it.has_async_io, PASSED),
     refused("rseq", Errno::ENOSYS, Optional),
     passed("uretprobe", HostState),
     passed("uprobe", HostState),
