@@ -102,7 +102,8 @@ class Result:
     other_failures: Counter[str]
 
     def cell(self, label_of_miss: str) -> str:
-        remarks = [f"{self.runs} runs" if self.seed is None else f"seed {self.seed}"]
+        runs = "1 run" if self.runs == 1 else f"{self.runs} runs"
+        remarks = [runs if self.seed is None else f"seed {self.seed}"]
         remarks += [f"{count} other: {name}" for name, count in self.other_failures.items()]
         label = f"{label_of_miss} in " if self.seed is None else ""
         return f"{label}{self.seconds:.0f} ({'; '.join(remarks)})"
@@ -190,7 +191,8 @@ class Scratch:
             if is_interrupted and report_path.stat().st_size == 0:
                 break
             report = json.loads(report_path.read_text())
-            runs += report["runs"]
+            # A seed that ends the test without a result must not be tried again.
+            runs += report["runs"] if is_interrupted else max(report["runs"], 1)
             if violation := report["violation"]:
                 if not bug.symptom.fits(violation["property"], trace):
                     other_failures[violation["property"]] += 1
