@@ -12,7 +12,7 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 15] = [
+const PROGRAMS: [(&str, &str); 16] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
     ("micromamba", ""),
@@ -25,6 +25,7 @@ const PROGRAMS: [(&str, &str); 15] = [
     (".ci/wine/run", ""),
     ("sim-tests/existing-tests/measure.py", ""),
     ("sim-tests/existing-tests/yardstick.py", ""),
+    ("sim-tests/replication/yardstick.py", ""),
     ("target/debug/examples/confine", ""),
     ("sim-tests/races/measure", ""),
     (SEEDBED, "cp -r computed/. \"$3\""),
