@@ -32,7 +32,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with: { node-version-file: .ci/web/package.json }
-      - if: matrix.part == 'databases' || matrix.part == 'crashes'
+      - if: contains(fromJSON('["databases", "crashes", "replication_held_out"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v3
       - run: .ci/nightly ${{ matrix.part }}
       - uses: actions/upload-artifact@v7
