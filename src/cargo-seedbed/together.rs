@@ -86,8 +86,10 @@ pub fn obstacle(group: &Case, plan: &Plan) -> Option<String> {
     let tests = plan::tests_of(plan);
     if let Some(missing) = tests.iter().find(|it| !group.group.tests.contains(it)) {
         Some(format!("it needs {}, which does not run", listed_tests([missing])))
-    } else if sharing.threads > 1 && group.group.threads_max == Some(1) {
-        Some("it needs several tests at a time".to_owned())
+    } else if let at_a_time = sharing.threads.min(tests.len())
+        && group.group.threads_max.is_some_and(|most| most < at_a_time)
+    {
+        Some(format!("it needs {at_a_time} tests at a time"))
     } else {
         None
     }

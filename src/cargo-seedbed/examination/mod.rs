@@ -17,6 +17,7 @@ use seedbed_programs::harness::show::{Selection, Show};
 use seedbed_programs::harness::test::Test as _;
 use seedbed_programs::harness::verdict::Verdict;
 use seedbed_support::interrupt::interrupted;
+use seedbed_support::plural::counted;
 
 use crate::budget::{self, Allowance, Demand, TEST_TIME};
 use crate::case::Case;
@@ -26,6 +27,7 @@ use crate::kind::{self, Tally, Test, without_passed_test};
 use crate::options::Options;
 use crate::outcome::{Failure, Outcome, Status};
 use crate::paths::{for_user, named};
+use crate::simulation::draws::FEW_THREADS;
 use crate::simulation::{Simulation, plan};
 use crate::traces::Kept;
 
@@ -342,6 +344,12 @@ impl Examination<'_> {
         }
         if !native.changes.is_empty() {
             notes.push(format!("its native runs may have changed {}", named(&native.changes)));
+        }
+        if tally.with_fewer_threads > 0 {
+            let seeds = counted(tally.with_fewer_threads, "seed");
+            notes.push(format!(
+                "only {FEW_THREADS} tests run at a time in {seeds}, so as not to exceed `--memory`"
+            ));
         }
         if baseline.run.usage.has_read_input {
             notes.push("it reads its standard input, which is empty".to_owned());

@@ -103,7 +103,9 @@ impl Test {
                 && sharing.threads > FEW_THREADS
             {
                 sharing.threads = FEW_THREADS;
-                return Trace::record(self, simulation, &plan);
+                let mut smaller = Trace::record(self, simulation, &plan)?;
+                smaller.run.has_fewer_threads = true;
+                return Ok(smaller);
             }
             Ok(trace)
         };

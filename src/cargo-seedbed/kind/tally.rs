@@ -47,6 +47,8 @@ pub struct Tally {
     pub given_up: Option<Plan>,
     /// Whether a run has exited with 0 without running the test to its end.
     lacks_evidence: bool,
+    /// The number of seeds that have run fewer tests at a time, for lack of memory.
+    pub with_fewer_threads: u64,
     /// The number of preemptions that have happened.
     pub preemptions: usize,
     /// The number of delays that have happened.
@@ -73,6 +75,7 @@ impl Tally {
             lacks_evidence: trace.run.lacks_evidence,
             preemptions: trace.run.preemptions.len() - trace.run.delays(),
             delays: trace.run.delays(),
+            with_fewer_threads: trace.run.has_fewer_threads.into(),
             outside_writes: trace.outside_writes.clone(),
             writes: trace.run.writes.clone(),
             ..Tally::default()
@@ -148,6 +151,7 @@ impl AddAssign for Tally {
         self.lacks_evidence = self.lacks_evidence || next.lacks_evidence;
         self.preemptions += next.preemptions;
         self.delays += next.delays;
+        self.with_fewer_threads += next.with_fewer_threads;
         self.outside_writes.extend(next.outside_writes);
         self.writes.extend(next.writes);
     }

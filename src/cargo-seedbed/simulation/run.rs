@@ -33,6 +33,9 @@ pub struct Run {
     /// Whether the run was ended for its use of memory.
     #[serde(skip)]
     pub exceeds_memory: bool,
+    /// Whether the run has fewer tests at a time than its seed has drawn, for lack of memory.
+    #[serde(skip)]
+    pub has_fewer_threads: bool,
     /// Whether the process has exited with 0, but its harness has not run the test to its end.
     #[serde(skip)]
     pub lacks_evidence: bool,

@@ -78,7 +78,7 @@ pub fn a_race_between_tests_is_found_and_kept() {
     project.run(&format!("{line} 0 --no-together")).expect(0, &["1 kept trace of tests together"]);
     project.run(&format!("FIXED=1 {line} 0..60")).expect(0, &["1 trace, 60 seeds"]);
     let in_turns = format!("RUST_TEST_THREADS=1 {line} 0");
-    project.run(&in_turns).expect(0, &["is not replayed: it needs several tests at a time"]);
+    project.run(&in_turns).expect(0, &["is not replayed: it needs 2 tests at a time"]);
     let others = format!("{TEST} --seeds 0 idle");
     project.run(&others).expect(0, &["is not replayed: it needs `memory_a`, which does not run"]);
     project.write("lib.rs", &project.read("lib.rs").replace("memory_z", "memory_y"));
@@ -98,7 +98,7 @@ pub fn tests_together_have_their_own_limits() {
     let project = project();
     project.run(&format!("{TEST} --seeds 0..6 descriptors")).expect(0, &["together: 1 passed"]);
     let large = format!("{TEST} --seeds 0..4 --memory 150M large::");
-    project.run(&large).expect(0, &["together: 1 passed"]);
+    project.run(&large).expect(0, &["together: 1 passed", "so as not to exceed `--memory`"]);
     let note = "not run together, as too long or not passing alone: `long_sleep` of fixture";
     project.run(&format!("{TEST} --seeds 0 -- long_sleep idle::a")).expect(0, &[note]);
 }
