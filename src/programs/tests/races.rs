@@ -1,5 +1,7 @@
 //! Races between the threads of a node. The tests in Go and Python need those, and are ignored.
 
+use std::process::Command;
+
 use libtest_mimic::Trial;
 use seedbed_programs::harness::processor::Processor;
 use serde_json::Value;
@@ -97,6 +99,17 @@ fn races_in_go() {
     }
     let listing = test_race(&folder, 10, "./race", "-lock");
     assert!(listing.contains(" of race, in main."), "{listing}");
+    // Go's own table gives a stripped program the same functions, and so the same run.
+    let place = listing.lines().find(|line| line.contains(" of race, in main.")).unwrap();
+    let seed = folder.json("report.json")["runs"].as_u64().unwrap() - 1;
+    assert!(Command::new("strip").arg(folder.path("race")).status().unwrap().success());
+    let test = format!("{TEST} --time-limit 10 --seeds {seed} --save race.json -- ./race");
+    folder.expect(&test, 1, "unique-ids");
+    folder.expect(
+        "replay race.json --confirm-command",
+        0,
+        place.split_once(" is preempted ").unwrap().1,
+    );
 }
 
 fn a_race_in_python_with_a_system_call() {

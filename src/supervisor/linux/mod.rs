@@ -19,6 +19,7 @@ mod credentials;
 mod descriptor_passing;
 mod displaced;
 mod file_cache;
+mod go_functions;
 mod initial_stack;
 mod injection;
 mod inputs;

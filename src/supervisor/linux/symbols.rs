@@ -1,4 +1,4 @@
-//! The functions of an executable or a library, from its symbol tables.
+//! The functions of an executable or a library, from its symbol tables, or from Go's own table.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -12,6 +12,7 @@ use elf::endian::LittleEndian;
 use elf::segment::ProgramHeader;
 
 use super::file_cache::FileCache;
+use super::go_functions;
 
 /// A function's symbol.
 struct Function {
@@ -48,6 +49,11 @@ impl Symbols {
         let mut file = ElfStream::<LittleEndian, _>::open_stream(file).ok()?;
         let mut symbols = Self { segments: file.segments().clone(), ..Self::default() };
         let is_stripped = file.symbol_table().ok()?.is_none();
+        if is_stripped {
+            for (addresses, mangled_name) in go_functions::read(&mut file).unwrap_or_default() {
+                symbols.functions.push(Function { addresses, mangled_name, name: OnceLock::new() });
+            }
+        }
         let tables = if is_stripped { file.dynamic_symbol_table() } else { file.symbol_table() };
         let Ok(Some((table, names))) = tables else { return Some(symbols) };
         for symbol in table.iter().filter(|symbol| symbol.st_symtype() == STT_FUNC) {
