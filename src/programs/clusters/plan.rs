@@ -86,7 +86,7 @@ impl Plan {
             seed: self.seed,
             nodes: cluster.targets.restarted_nodes(),
             spared: cluster.targets.spared_points.clone(),
-            survives_disk_errors: cluster.survives_disk_errors,
+            surviving_nodes: if cluster.survives_disk_errors { cluster.servers() } else { 0..0 },
             duration: self.duration,
             call_times: self.calls.iter().map(|call| call.time).collect(),
             random_faults: self.faults.iter().map(|it| (it.fault.kind(), period(it))).collect(),
@@ -193,7 +193,7 @@ impl Plan {
             }
             calls.push(PlannedCall { time, client: clients[random.index(clients.len())], request });
             let gap = random.below(time::from_seconds(2.0 / settings.rate));
-            time = long_faults::next_call(&inserted, seed, time, gap);
+            time = long_faults::next_call(settings, seed, &inserted, time, gap);
         }
         form_bursts(&mut calls, cluster, seed);
         let mut latency = None;

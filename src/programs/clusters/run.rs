@@ -368,6 +368,31 @@ impl Run {
         tested
     }
 
+    /// The number of disk errors without a restart whose server has shown how it copes: it has
+    /// exited by itself, or a later call has succeeded, before any fault has killed it.
+    pub fn errors_without_restart(&self) -> usize {
+        let is_tested = |(index, begin): &(usize, &TimedEvent)| {
+            let Event::FaultBegins(Fault::DiskErrorWithoutRestart(server)) = begin.event else {
+                return false;
+            };
+            let end_of_process = self.events[*index..].iter().find(|timed| match &timed.event {
+                Event::FaultBegins(fault) => fault.kills() && fault.nodes().contains(&server),
+                event => matches!(event, Event::Exit { node, .. } if *node == server),
+            });
+            let end = self.end_of_fault(*index);
+            let is_evidence = |call: &Call| {
+                call.has_succeeded()
+                    && end.is_some_and(|end| end < call.invoked)
+                    && end_of_process.is_none_or(|it| call.last_time() < it.timestamp.time)
+            };
+            matches!(
+                end_of_process.map(|it| &it.event),
+                Some(Event::Exit { is_requested: false, .. })
+            ) || self.calls.iter().any(is_evidence)
+        };
+        self.events.iter().enumerate().filter(is_tested).count()
+    }
+
     /// The index from which the calls are closing calls: the writes that follow all final reads,
     /// and the reads that are to show such a write.
     pub fn closing_calls(&self, cluster: &Cluster) -> usize {

@@ -282,16 +282,14 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         ..Totals::of_verdict(plan.seed, verdict)
     };
     run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
-    let tested_faults = run.tested_faults();
-    tested_faults.iter().for_each(|fault| totals.count_fault(fault.kind()));
+    run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
     totals.count_points(&run.points.0);
     if *verdict == Verdict::Holds {
         statistics.longest_faults = run.longest_faults(&test.cluster);
         statistics.longest_fault = statistics.longest_faults.of_any_kind();
         statistics.custom_faults = custom_faults(test, trace);
         if let Some(errors) = &mut statistics.errors_without_restart {
-            let has_no_restart = |it: &&&Fault| matches!(it, Fault::DiskErrorWithoutRestart(_));
-            *errors = tested_faults.iter().filter(has_no_restart).count() as u64;
+            *errors = run.errors_without_restart() as u64;
         }
     }
     for (message, is_tested) in &run.assertions {

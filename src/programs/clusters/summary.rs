@@ -151,7 +151,7 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
         faults.push(format!("{aimed} aimed at the leader"));
     }
     if let Some(errors) = totals.statistics.errors_without_restart {
-        faults.push(format!("{} without a restart", counted(errors, "disk error")));
+        faults.push(format!("{} without a forced restart", counted(errors, "disk error")));
     }
     if scripted > 0 {
         faults.push(format!("{scripted} of the script"));

@@ -27,8 +27,8 @@ const OVERLAPS: u64 = 6;
 enum Activity {
     /// Next to nothing happens, so that idle connections time out.
     Idle,
-    /// The load goes on at a lower rate, so that backlogs grow. The long fault is the last outage,
-    /// since a later restart might mend what it has broken.
+    /// The load goes on at a lower rate, so that backlogs grow. The long fault is the last outage
+    /// that ends, since a later restart might mend what it has broken.
     Load,
     /// The load goes on at a lower rate, and faults of other kinds come and go.
     LoadAndFaults,
@@ -43,9 +43,9 @@ impl Activity {
         if seed % 4 == 2 { Some(TURNS[(seed / 4 % 4) as usize]) } else { None }
     }
 
-    /// The most calls in the inserted time.
-    fn calls_max(self) -> u64 {
-        if self == Activity::Idle { 4 } else { 40 }
+    /// The most calls in the inserted time. Those that fail there lower the availability.
+    fn calls_max(self, settings: &Settings) -> u64 {
+        if self == Activity::Idle || settings.availability > 0.0 { 4 } else { 40 }
     }
 }
 
@@ -88,9 +88,10 @@ pub fn prolong_one<F: Clone>(
     let mut overlaps = Vec::new();
     if activity == Activity::LoadAndFaults {
         // Two faults of one kind would hit more nodes than the test allows.
-        let is_present = |kind| {
+        let is_present = |kind: Nemesis| {
             let mut endless = faults.iter().filter(|it| it.end.is_none() && it.begin < start);
-            kind == chosen.kind || endless.any(|it| kind_of(&it.fault) == Some(kind))
+            kind == chosen.kind
+                || kind.kills() && endless.any(|it| kind_of(&it.fault) == Some(kind))
         };
         all.retain(|it| !is_present(it.kind));
         for (original, period) in repetitions(&all, &Period(start..start + inserted), &mut random) {
@@ -161,12 +162,18 @@ pub fn longest<F>(faults: &[PlannedFault<F>]) -> Option<Time> {
 
 /// The time of the call of `seed` that follows one at `time`, usually after `gap`. The `inserted`
 /// period has few calls, so that it is cheap.
-pub fn next_call(Period(inserted): &Period, seed: u64, time: Time, gap: Time) -> Time {
+pub fn next_call(
+    settings: &Settings,
+    seed: u64,
+    Period(inserted): &Period,
+    time: Time,
+    gap: Time,
+) -> Time {
     let usual = time.saturating_add(gap);
     let Some(activity) = Activity::of(seed).filter(|_| inserted.contains(&time)) else {
         return usual;
     };
-    let sparse = time + (inserted.end - inserted.start).div_ceil(activity.calls_max());
+    let sparse = time + (inserted.end - inserted.start).div_ceil(activity.calls_max(settings));
     usual.max(sparse.min(inserted.end))
 }
 
@@ -231,8 +238,9 @@ mod tests {
             faults.dedup_by_key(|it| (it.begin, it.end, it.fault.kind(false)));
             assert!(faults.len() <= 1 && faults.iter().all(|it| is_outage(it.fault.kind(false))));
             lengths.extend(faults.iter().map(|it| it.end.unwrap() - it.begin));
-            let times =
-                std::iter::successors(Some(0), |it| Some(next_call(&inserted, seed, *it, 100_000)));
+            let times = std::iter::successors(Some(0), |it| {
+                Some(next_call(&settings, seed, &inserted, *it, 100_000))
+            });
             let count = times.take_while(|time| *time < duration).count();
             *calls.entry(count / 10 * 10).or_insert(0) += 1;
         }

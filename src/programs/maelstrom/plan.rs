@@ -67,7 +67,7 @@ impl Plan {
             let client = random.index(settings.clients());
             calls.push(PlannedCall { time, client, request: generator.operation() });
             let gap = random.below(time::from_seconds(2.0 / settings.rate));
-            time = long_faults::next_call(&inserted, seed, time, gap);
+            time = long_faults::next_call(settings, seed, &inserted, time, gap);
         }
         let mut random = Random::new(seed, "boots");
         let nodes = settings.node_count;
@@ -158,7 +158,7 @@ impl Plan {
     pub fn scope(&self, settings: &Settings) -> Scope {
         let period = |it: &PlannedFault<Fault>| it.begin..it.end.unwrap_or(self.duration);
         Scope {
-            survives_disk_errors: false,
+            surviving_nodes: 0..0,
             settings: settings.clone(),
             seed: self.seed,
             nodes: (0..self.extra.nodes).collect(),

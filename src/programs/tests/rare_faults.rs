@@ -80,6 +80,8 @@ fn a_disk_error_also_hits_names_and_the_reads_of_a_recovery() {
         let replayed = folder.expect("replay run.json --confirm-command", 0, " gets E");
         assert!(!replayed.contains("differ"), "{replayed}");
     }
+    let spared = "--seeds 0..12 --set spared-points=open,read";
+    folder.expect(&test("ignores-read", spared), 0, "no violation");
     let passed = folder.expect(&test("none", "--seeds 0..12 --json"), 0, "holds");
     let passed: serde_json::Value = serde_json::from_str(&passed).unwrap();
     let hits = passed["statistics"]["points"]["hit"].as_array().unwrap();
@@ -97,7 +99,7 @@ fn some_disk_errors_end_without_a_restart_on_request() {
     let replayed = folder.expect("replay run.json --confirm-command", 0, "is violated");
     assert!(!replayed.contains("differ"), "{replayed}");
     for sound in ["none", "exits-late"] {
-        let passed = folder.expect(&test(sound, "--seeds 0..6"), 0, " without a restart");
+        let passed = folder.expect(&test(sound, "--seeds 0..6"), 0, " without a forced restart");
         assert!(!passed.contains(note), "{passed}");
     }
     let vacuous = "no disk error has ended without a restart";

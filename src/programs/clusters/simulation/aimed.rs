@@ -1,5 +1,7 @@
 //! Carries out the faults that are aimed at points.
 
+use seedbed_supervisor::Failure;
+
 use super::health::RESTART_DELAY;
 use super::tasks::Purpose;
 use super::{Pending, Phase, Progress, Simulation, Stop};
@@ -76,23 +78,27 @@ impl Simulation<'_> {
         self.has_disk_error(node) || self.machines[node].has_outlived_disk_error
     }
 
+    /// Whether `node` has ended with `failure` because its disk has failed.
+    pub(super) fn has_given_up(&self, node: usize, failure: &Failure) -> bool {
+        let is_due_to_stop = !self.has_disk_error(node) && self.is_requested(node, failure);
+        failure.is_deliberate() && self.may_give_up(node) && !is_due_to_stop
+    }
+
     /// Kills a node that gives up after an error of its disk, as the clause `how` describes. The
     /// end of that fault restarts it. If the fault has ended already, the node restarts soon.
-    pub(super) fn give_up(&mut self, node: usize, how: String) -> Progress {
+    pub(super) fn give_up(&mut self, node: usize, how: String) {
         self.kill(node);
         self.record(Event::Exit { node, how, is_requested: false });
         if !self.has_disk_error(node) {
-            self.evict_lost_pages(node)?;
             self.await_readiness(node);
             self.recovery.note_late_restart(self.now + RESTART_DELAY);
             self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
         }
-        Ok(())
     }
 
     /// Makes the pages that the failed syncs of `node` have lost read as on the disk. The node must
     /// be down.
-    fn evict_lost_pages(&mut self, node: usize) -> Progress {
+    pub(super) fn evict_lost_pages(&mut self, node: usize) -> Progress {
         let pages = self.machines[node].disk.evict_lost_pages().map_err(|why| {
             Stop::Unusable(format!("the files of a node can't be rewritten: {why}"))
         })?;

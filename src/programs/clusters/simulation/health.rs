@@ -49,14 +49,18 @@ fn advice_on_start(failure: &Failure, front_end: FrontEnd) -> String {
 }
 
 impl Simulation<'_> {
+    /// Whether `node` has ended with `failure` because a fault of the user has asked it to stop.
+    pub(super) fn is_requested(&self, node: usize, failure: &Failure) -> bool {
+        let may_stop =
+            self.machines[node].may_stop_until >= Some(self.now) || self.has(&Fault::Stop(node));
+        is_clean(failure, self.test.behaviours()) && (may_stop || self.awaits_undo(node))
+    }
+
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let definition = &self.cluster.nodes[node];
         let how = failure.to_string();
         let is_own = !failure.is_supervisor_limit();
-        let may_stop =
-            self.machines[node].may_stop_until >= Some(self.now) || self.has(&Fault::Stop(node));
-        let is_requested =
-            is_clean(failure, self.test.behaviours()) && (may_stop || self.awaits_undo(node));
+        let is_requested = self.is_requested(node, failure);
         // A signal may reach a server that has been paused since its start.
         if self.machines[node].stdout == Stdout::Libtest && is_own && !is_requested {
             return Err(self.unusable(node, &format!("{how} {BEFORE_CLOSURE}")));

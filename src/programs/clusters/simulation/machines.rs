@@ -262,6 +262,12 @@ impl Simulation<'_> {
         if !self.machines[node].life.is_scheduled() || self.has(&Fault::PowerLoss(node)) {
             return Ok(());
         }
+        // The next process sees what a disk error has lost, as after a restart at its end.
+        if !self.machines[node].life.is_up()
+            && std::mem::take(&mut self.machines[node].has_outlived_disk_error)
+        {
+            self.evict_lost_pages(node)?;
+        }
         let is_kept_down = self.has(&Fault::Crash(node)) || self.has(&Fault::Stop(node));
         let has_jitter = self.has_jitter();
         let machine = &mut self.machines[node];
@@ -307,7 +313,6 @@ impl Simulation<'_> {
         machine.starts += 1;
         machine.started = self.now;
         machine.is_reached = false;
-        machine.has_outlived_disk_error = false;
         machine.last_harmless_denial = None;
         self.work += START_WORK;
         if self.machines[node].starts > 1 && task.is_none() {
@@ -424,9 +429,10 @@ impl Simulation<'_> {
         } else if !self.machines[node].life.is_up() {
             return Ok(());
         } else if let Some(failure) =
-            output.failure.as_ref().filter(|it| it.is_deliberate() && self.may_give_up(node))
+            output.failure.as_ref().filter(|it| self.has_given_up(node, it))
         {
-            return self.give_up(node, failure.to_string());
+            self.give_up(node, failure.to_string());
+            return Ok(());
         } else if output.failure.is_none() || self.machines[node].starts == 1 {
             self.note_readiness(node)?;
         }

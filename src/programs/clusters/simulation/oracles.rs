@@ -24,7 +24,7 @@ impl Simulation<'_> {
         match serde_json::from_str(line) {
             Ok(Report::Start) => self.machines[node].stdout = Stdout::Reports,
             Ok(Report::Panic(panic)) if self.may_give_up(node) => {
-                self.give_up(node, panic.to_string())?;
+                self.give_up(node, panic.to_string());
             }
             Ok(Report::Panic(panic)) => {
                 let stop = self.violation(NO_PANIC, node, &excerpt(&panic.to_string(), 2_000));

@@ -195,9 +195,11 @@ impl State {
         }
         let point = self.nodes.entry(node).or_default().context.point_of(stage, call);
         let key = point.key();
-        let can_fail = self.can_fail(call);
+        let mut can_fail = self.can_fail(call);
         let choice = if self.scope.spared.iter().any(|pattern| pattern.matches(&key)) {
             self.reached.spared.insert(key.clone());
+            // A lasting error still hits the spared calls that store data.
+            can_fail &= call.kind.stores_data();
             None
         } else if self.draw.is_some() {
             self.take_drawn(node, &key)

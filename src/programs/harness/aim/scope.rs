@@ -14,8 +14,8 @@ pub struct Scope {
     /// The nodes that aimed faults may hit.
     pub nodes: Vec<usize>,
     pub spared: Vec<Pattern>,
-    /// Whether some disk errors end without a restart.
-    pub survives_disk_errors: bool,
+    /// The nodes at which some disk errors end without a restart.
+    pub surviving_nodes: Range<usize>,
     /// The length of the load.
     pub duration: Time,
     /// The times of the planned calls.

@@ -111,6 +111,8 @@ fn is_unsupported(call: &Syscall, error: Errno, behaviours: &Behaviours) -> bool
         libc::SYS_futex | libc::SYS_signalfd | libc::SYS_signalfd4 => error == Errno::ENOSYS,
         libc::SYS_recvmmsg | libc::SYS_sendmmsg => error == Errno::ENOSYS,
         libc::SYS_io_setup | libc::SYS_pwritev2 => error == Errno::ENOSYS,
+        // Linux also takes requests on devices, and polls.
+        libc::SYS_io_submit => error == Errno::EINVAL && behaviours.has_async_io,
         number => matches!(row_of(number).under(behaviours).0, Treatment::Unsupported),
     }
 }
