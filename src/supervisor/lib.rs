@@ -89,6 +89,7 @@ mod namespace;
 pub mod network;
 mod output;
 mod outside;
+mod packages;
 #[doc(hidden)]
 pub mod point;
 mod preemption;

@@ -10,6 +10,7 @@ use std::ops::Range;
 
 use elf::ElfStream;
 use elf::endian::LittleEndian;
+use elf::section::SectionHeader;
 
 /// The names of the table's section. The second is that of a position-independent executable.
 const SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
@@ -58,7 +59,7 @@ impl Table<'_> {
             // precede the first function.
             Some(0) => {
                 let rest = (text.end - text.start).checked_sub(listed(2 * count)?)?;
-                Some(text.start).filter(|_| rest <= PADDING_MAX)?
+                (rest <= PADDING_MAX).then_some(text.start)?
             }
             first => first.unwrap_or(0),
         };
@@ -73,11 +74,15 @@ impl Table<'_> {
     }
 }
 
+/// The section of `file` with Go's table, if it has one.
+pub(super) fn section(file: &mut ElfStream<LittleEndian, File>) -> Option<SectionHeader> {
+    SECTIONS.into_iter().find_map(|name| file.section_header_by_name(name).ok()?.copied())
+}
+
 /// The addresses and the name of each function in `file`; `None` unless it has Go's table.
 pub(super) fn read(file: &mut ElfStream<LittleEndian, File>) -> Option<Vec<(Range<u64>, String)>> {
-    let mut header_of = |name| file.section_header_by_name(name).ok()?.copied();
-    let table = SECTIONS.into_iter().find_map(&mut header_of)?;
-    let text = header_of(".text")?;
+    let table = section(file)?;
+    let text = *file.section_header_by_name(".text").ok()??;
     let text = text.sh_addr..text.sh_addr.checked_add(text.sh_size)?;
     Table(file.section_data(&table).ok()?.0).functions(&text)
 }

@@ -13,6 +13,7 @@ use elf::segment::ProgramHeader;
 
 use super::file_cache::FileCache;
 use super::go_functions;
+use crate::packages::own_go_package;
 
 /// A function's symbol.
 struct Function {
@@ -35,6 +36,7 @@ pub(super) struct Symbols {
     segments: Vec<ProgramHeader>,
     /// The file's functions, in the order of their addresses. A function may have several names.
     functions: Vec<Function>,
+    pub is_go: bool,
     /// The addresses of the functions with each demangled name, once these have been needed.
     by_name: OnceLock<BTreeMap<String, Vec<Range<u64>>>>,
 }
@@ -48,6 +50,7 @@ impl Symbols {
     fn read(file: File) -> Option<Self> {
         let mut file = ElfStream::<LittleEndian, _>::open_stream(file).ok()?;
         let mut symbols = Self { segments: file.segments().clone(), ..Self::default() };
+        symbols.is_go = go_functions::section(&mut file).is_some();
         let is_stripped = file.symbol_table().ok()?.is_none();
         if is_stripped {
             for (addresses, mangled_name) in go_functions::read(&mut file).unwrap_or_default() {
@@ -97,6 +100,12 @@ impl Symbols {
     /// The addresses of the function that has `address`.
     pub fn extent(&self, address: u64) -> Option<Range<u64>> {
         self.function_at(address).map(|function| function.addresses.clone())
+    }
+
+    /// The first addresses of a Go program's functions, without those of the standard library.
+    pub fn own_go_functions(&self) -> impl Iterator<Item = u64> {
+        let is_own = |it: &&Function| own_go_package(&it.mangled_name).is_some();
+        self.functions.iter().filter(is_own).map(|it| it.addresses.start)
     }
 
     /// Whether `address` is in an atomic load or store of Rust that is not inlined.

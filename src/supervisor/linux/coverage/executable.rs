@@ -61,6 +61,7 @@ enum State {
 #[derive(Clone, Default)]
 pub(in crate::linux) struct Executable {
     code: Code,
+    watches_goroutines: bool,
     candidates: BTreeMap<u64, Candidate>,
     /// The candidates whose passes are observed, or may be in a later round.
     observed: Vec<Location>,
@@ -139,8 +140,28 @@ impl Executable {
         for address in addresses {
             self.code.watch(target, Entry { address, has_known_caller: false });
         }
+        if !self.watches_goroutines {
+            self.watch_goroutines(target, registers.pc());
+        }
         self.explore(target);
         Ok(self.sharing.add_thread())
+    }
+
+    /// Asks for a breakpoint at each of the program's own functions, if the file with the code at
+    /// `address` is a Go program. A goroutine that waits is on the stack of no thread, so it is
+    /// found when it calls one of them.
+    fn watch_goroutines(&mut self, target: &mut Target<'_>, address: u64) {
+        let Some(position) = target.locate(address) else { return };
+        let symbols = Symbols::of(&position.path);
+        if !symbols.is_go {
+            return;
+        }
+        self.watches_goroutines = true;
+        let base = address.wrapping_sub(symbols.address(position.offset));
+        for function in symbols.own_go_functions() {
+            let address = base.wrapping_add(function);
+            self.code.watch(target, Entry { address, has_known_caller: false });
+        }
     }
 
     /// Sets the breakpoints that the process of `target` needs before it runs freely.
