@@ -61,6 +61,7 @@ mod history;
 mod host;
 pub mod invariant;
 mod listing;
+mod long_preemptions;
 mod nodes;
 pub mod options;
 pub mod overrides;
@@ -257,6 +258,7 @@ impl test::Test for Test {
         if self.cluster.has_preemptions && seed > 0 {
             let covered = self.covered(commands, self.stage_of(seed))?;
             plan.add_preemptions(&self.cluster, &covered.points);
+            long_preemptions::add(&mut plan, &self.cluster, &covered.points);
         } else {
             plan.add_preemptions(&self.cluster, &BTreeMap::new());
         }

@@ -159,6 +159,9 @@ pub struct Statistics {
     /// The number of preemptions that have stopped a thread.
     #[serde(default)]
     pub preemptions: u64,
+    /// The number of preemptions in each package outside the standard libraries.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub preempted_packages: BTreeMap<String, u64>,
     /// The number of delays that have happened; `None` unless the test has a slow machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delays: Option<u64>,
@@ -210,6 +213,9 @@ impl AddAssign for Statistics {
         add(&mut self.packets, next.packets);
         add(&mut self.aimed, next.aimed);
         add(&mut self.preemptions, next.preemptions);
+        for (package, preemptions) in next.preempted_packages {
+            add(self.preempted_packages.entry(package).or_default(), preemptions);
+        }
         if let Some(delays) = next.delays {
             add(self.delays.get_or_insert(0), delays);
         }
@@ -275,6 +281,9 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),
         ..Statistics::default()
     };
+    for package in run.preemptions().filter_map(|it| it.site.as_ref()?.package()) {
+        *statistics.preempted_packages.entry(package.to_owned()).or_default() += 1;
+    }
     let mut totals = Totals {
         uncovered: run.uncovered.clone(),
         microseconds: run.end,

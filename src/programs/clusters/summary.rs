@@ -1,6 +1,9 @@
 //! The words and the JSON of a report on a cluster's seeds.
 
+use std::cmp::Reverse;
+
 use seedbed_support::plural::counted;
+use seedbed_support::sorting::CompactSort;
 use serde_json::{Value, json};
 
 use super::Summary;
@@ -134,6 +137,19 @@ pub fn notes(summary: &Summary) -> Vec<String> {
     notes
 }
 
+/// The line that names the packages with most preemptions, if any package has had one.
+fn preempted_packages(statistics: &Statistics) -> Option<String> {
+    const SHOWN_MAX: usize = 8;
+    let mut all = Vec::from_iter(&statistics.preempted_packages);
+    all.compact_sort_by_key(|(_, count)| Reverse(**count));
+    let shown = all.iter().take(SHOWN_MAX).map(|(package, count)| format!("{count} in {package}"));
+    let mut parts = Vec::from_iter(shown);
+    if all.len() > SHOWN_MAX {
+        parts.push(format!("and {}", counted(all.len() - SHOWN_MAX, "further package")));
+    }
+    (!parts.is_empty()).then(|| format!("preemptions by package: {}", parts.join(", ")))
+}
+
 pub fn statistics(summary: &Summary) -> Vec<String> {
     let totals = &summary.totals;
     let Statistics { unsynced, undone, packets, aimed, scripted, preemptions, .. } =
@@ -178,6 +194,7 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
     }
     if preemptions > 0 {
         lines.push(format!("threads are preempted {}", counted(preemptions, "time")));
+        lines.extend(preempted_packages(&totals.statistics));
     }
     if let Some(delays) = totals.statistics.delays {
         lines.push(format!("a slow machine delays threads {}", counted(delays, "time")));
@@ -215,6 +232,7 @@ pub fn add_json(Summary { subject, totals, .. }: &Summary, report: &mut Value) {
         "unable_to_write": incidents.of(Incident::UnableToWrite),
         "failed_commands": incidents.of(Incident::FailedTasks),
         "preemptions": totals.statistics.preemptions,
+        "preemptions_by_package": totals.statistics.preempted_packages,
         "assertions": totals.statistics.assertions,
         "packets": totals.statistics.packets,
     });

@@ -6,6 +6,7 @@
 //! kinds.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use seedbed_supervisor::local::Coverage;
 use seedbed_supervisor::{Preemption, Site, SiteKind};
@@ -44,8 +45,8 @@ const SHARES: [(Option<SiteKind>, u64); 7] = [
     (Some(SiteKind::AfterStore), 3),
 ];
 
-/// One in `RUNTIME_ONE_IN` draws may choose an instruction of Go's runtime, which has most of a Go
-/// program's atomic instructions. The races in the program's own code need the others.
+/// One in `RUNTIME_ONE_IN` draws may choose an instruction of Go's standard library, which has most
+/// of a Go program's atomic instructions. The races in the program's own code need the others.
 const RUNTIME_ONE_IN: u64 = 4;
 
 /// The most preemptions that a single node gets by the kinds of their instructions.
@@ -71,18 +72,27 @@ pub struct PreemptionPoints {
     /// All such instructions, without callers.
     instructions: Vec<Site>,
     /// For each kind in `SHARES`, the indices of its `instructions`: all of them, and those outside
-    /// Go's runtime.
+    /// Go's standard library.
     by_kind: [[Vec<usize>; 2]; SHARES.len()],
+    /// The atomic instructions of each package outside the standard libraries.
+    by_package: Vec<Vec<Site>>,
     sync: SyncPoints,
     /// The busy loops of the coverage run, which no seed has to find again.
     pub busy_loops: Vec<Site>,
 }
 
-fn is_in_go_runtime(site: &Site) -> bool {
-    let function = site.function.as_deref().unwrap_or_default();
-    ["runtime.", "runtime/", "internal/runtime/"]
-        .iter()
-        .any(|package| function.starts_with(package))
+/// The atomic instructions of each package. One in the standard library of Rust or C counts for
+/// each of its callers, and the callers in C, whose files are unknown, are one package.
+fn atomics_by_package(instructions: &[Site], sync: &SyncPoints) -> Vec<Vec<Site>> {
+    let own = instructions.iter().filter(|site| site.package().is_some());
+    let called = sync.sites().filter(|site| site.is_in_runtime() && !site.callers.is_empty());
+    let mut all = BTreeMap::<_, Vec<_>>::new();
+    for site in own.chain(called) {
+        if site.kind == SiteKind::Atomic && !site.is_in_go_library() {
+            all.entry(site.package()).or_default().push(site.clone());
+        }
+    }
+    all.into_values().collect()
 }
 
 /// Draws a number below a power of two, whose exponent is drawn from 1 to `exponent_max`.
@@ -151,13 +161,15 @@ impl PreemptionPoints {
             let all = (0..instructions.len()).filter(|it| Some(instructions[*it].kind) == kind);
             [
                 all.clone().collect(),
-                all.filter(|it| !is_in_go_runtime(&instructions[*it])).collect(),
+                all.filter(|it| !instructions[*it].is_in_go_library()).collect(),
             ]
         });
+        let sync = SyncPoints::new(coverage.sync_points());
         PreemptionPoints {
+            by_package: atomics_by_package(&instructions, &sync),
             instructions,
             by_kind,
-            sync: SyncPoints::new(coverage.sync_points()),
+            sync,
             busy_loops: busy_loops.to_vec(),
         }
     }
@@ -245,6 +257,13 @@ impl PreemptionPoints {
         let is_long = random.one_in(2) && calm >= CALM_FACTOR * long;
         let delay = if is_long { long } else { SHORT_DELAY };
         Preemption::new(site, skips as u32, delay as u32)
+    }
+
+    /// Draws a package outside the standard libraries, and then one of its atomic instructions.
+    /// Without a data race, other threads can't tell where a thread waits between two of those.
+    pub fn draw_by_package(&self, random: &mut Random) -> Option<Site> {
+        let sites = self.by_package.get(random.index(self.by_package.len()))?;
+        Some(sites[random.index(sites.len())].clone())
     }
 
     /// The points of the kind of `site`, which have callers if `site` has.

@@ -21,6 +21,8 @@ const ONE_THREAD: &str = r#"
 pub fn all() -> Vec<Trial> {
     let in_other_languages = trials![
         races_in_go,
+        a_crash_follows_a_long_preemption_in_a_programs_own_package,
+        nightly_a_periodic_commit_saves_the_work_of_a_preempted_goroutine,
         a_race_in_python_with_a_system_call,
         nightly_a_race_in_python_without_a_system_call,
     ];
@@ -110,6 +112,65 @@ fn races_in_go() {
         0,
         place.split_once(" is preempted ").unwrap().1,
     );
+}
+
+const APPLIER: &str = r#"
+    object = "set"
+    model = "eventual"
+    operations = ["add"]
+    preemptions = true
+    recovery = 1
+    parameters = { lock = false }
+    options = { duration = 3, rate = 20, faults = ["crash"], fault-interval = 0.3 }
+
+    [[server]]
+    names = ["s1"]
+    command = "./applier -lock={lock}"
+    ready = { port = 8000 }
+
+    [[client]]
+    names = ["c1"]
+    command = "./applier -client s1"
+"#;
+
+/// Whether a long preemption in `main.apply` lasts until a crash, in the `trace` of a cluster.
+fn is_held_in_apply_until_a_crash(trace: &Value) -> bool {
+    let events = trace["trace"]["run"]["events"].as_array().unwrap();
+    let time_of = |timed: &Value| timed["moment"]["time"].as_u64().unwrap();
+    let is_crash = |timed: &&Value| !timed["event"]["fault-begins"]["crash"].is_null();
+    events.iter().enumerate().any(|(index, timed)| {
+        let by = &timed["event"]["switch"]["switch"]["preempted"]["by"];
+        let delay = by["delay"].as_u64().unwrap_or(0);
+        let crash = events[index..].iter().find(is_crash);
+        by["site"]["function"] == "main.apply"
+            && delay >= 100_000
+            && crash.is_some_and(|crash| time_of(crash) < time_of(timed) + delay)
+    })
+}
+
+const TEST_OF_APPLIER: &str = "test applier.toml --repeat 1 --no-shrink --save run.json";
+
+fn with_applier() -> Folder {
+    let folder = Folder::new();
+    folder.build_go(&format!("{NODES}/applier.go"), "applier");
+    folder.write("applier.toml", APPLIER);
+    folder
+}
+
+fn a_crash_follows_a_long_preemption_in_a_programs_own_package() {
+    let folder = with_applier();
+    let locked = format!("{TEST_OF_APPLIER} --seeds 1 --set lock=true");
+    let passed = folder.expect(&locked, 0, "preemptions by package: ");
+    assert!(passed.contains(" in main\n"), "{passed}");
+    assert!(is_held_in_apply_until_a_crash(&folder.json("run.json")));
+}
+
+/// The server commits the number of an entry that it has not applied yet, and crashes.
+fn nightly_a_periodic_commit_saves_the_work_of_a_preempted_goroutine() {
+    let folder = with_applier();
+    folder.expect(&format!("{TEST_OF_APPLIER} --seeds 1..10"), 1, " is lost");
+    assert!(is_held_in_apply_until_a_crash(&folder.json("run.json")));
+    folder.expect(&format!("{TEST_OF_APPLIER} --seeds 1..10 --set lock=true"), 0, "no violation");
 }
 
 fn a_race_in_python_with_a_system_call() {
