@@ -135,7 +135,8 @@ impl<O: Object> Cluster<O> {
     }
 
     /// Sets for how long a preempted thread may stand still while the clock goes on, as on an
-    /// overloaded machine: from the default of 25 ms to a quarter of the step timeout.
+    /// overloaded machine: from the default of 25 ms to a quarter of the step timeout. Without
+    /// it, a thread may still be held for 0.4 s before a fault of its node.
     pub fn starvation(self, time: Duration) -> Self {
         self.with(|it| it.file.starvation = Some(time.as_secs_f64()))
     }

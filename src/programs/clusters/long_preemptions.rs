@@ -6,7 +6,6 @@
 //! fault, and hit no node that the test spares.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use seedbed_supervisor::Preemption;
 use seedbed_support::sorting::CompactSort;
@@ -14,13 +13,14 @@ use seedbed_support::sorting::CompactSort;
 use super::cluster::Cluster;
 use super::faults::Fault;
 use super::plan::Plan;
-use crate::harness::preemptions::{PlannedPreemption, PreemptionPoints};
+use crate::harness::preemptions::{LONG_DELAY_MAX, PlannedPreemption, PreemptionPoints};
 use crate::harness::random::Random;
+use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::time::{MILLISECOND, Time};
 
-/// By how much a preemption may precede its fault. Most servers commit, and send heartbeats, every
-/// 100 ms or more often.
-const LEADS: Range<Time> = 100 * MILLISECOND..400 * MILLISECOND;
+/// The longest such preemption. The shortest lasts a quarter of that, since most servers commit, and
+/// send heartbeats, every 100 ms or more often.
+const DELAY_MAX: Time = 400 * MILLISECOND;
 /// One in `UNPREEMPTED_ONE_IN` nodes of a fault gets no such preemption.
 const UNPREEMPTED_ONE_IN: u64 = 4;
 
@@ -32,19 +32,37 @@ fn victims(fault: &Fault) -> Vec<usize> {
     }
 }
 
+/// For how long a thread may be held before `fault`. After a partition the thread goes on, which a
+/// program has to cope with only if its test has pauses or a `starvation`.
+fn longest_delay(fault: &Fault, cluster: &Cluster, settings: &Settings) -> Time {
+    let may_be_long = fault.kills() || settings.nemesis.contains(&Nemesis::Pause);
+    let default = if may_be_long { DELAY_MAX } else { LONG_DELAY_MAX };
+    cluster.starvation.unwrap_or(default).min(DELAY_MAX).min(cluster.step_timeout / 4)
+}
+
 /// Adds the long preemptions to `plan`. `points` has the preemption points of each program.
-pub fn add(plan: &mut Plan, cluster: &Cluster, points: &BTreeMap<usize, PreemptionPoints>) {
+pub fn add(
+    plan: &mut Plan,
+    cluster: &Cluster,
+    settings: &Settings,
+    points: &BTreeMap<usize, PreemptionPoints>,
+) {
     let random = &mut Random::new(plan.seed, "long preemptions");
+    let may_be_held = |node: &usize| {
+        cluster.targets.nodes.contains(node) && cluster.preempted_nodes().contains(node)
+    };
     for planned in &plan.faults {
-        for node in victims(&planned.fault) {
-            if random.one_in(UNPREEMPTED_ONE_IN) || !cluster.targets.nodes.contains(&node) {
+        let longest = longest_delay(&planned.fault, cluster, settings);
+        for node in victims(&planned.fault).into_iter().filter(may_be_held) {
+            if random.one_in(UNPREEMPTED_ONE_IN) {
                 continue;
             }
             let Some(points) = points.get(&cluster.nodes[node].group) else { continue };
             let Some(site) = points.draw_by_package(random) else { continue };
-            let lead = planned.begin.min(LEADS.start + random.below(LEADS.end - LEADS.start));
-            let preemption = Preemption::new(Some(site), 0, (lead + MILLISECOND) as u32);
-            let time = planned.begin - lead;
+            let delay = longest / 4 + random.below(longest - longest / 4);
+            let preemption = Preemption::new(Some(site), 0, delay as u32);
+            // The thread is still held when the fault begins, however soon it reaches the point.
+            let time = planned.begin.min((planned.begin + MILLISECOND).saturating_sub(delay));
             plan.preemptions.push(PlannedPreemption { time, node, preemption });
         }
     }

@@ -258,7 +258,7 @@ impl test::Test for Test {
         if self.cluster.has_preemptions && seed > 0 {
             let covered = self.covered(commands, self.stage_of(seed))?;
             plan.add_preemptions(&self.cluster, &covered.points);
-            long_preemptions::add(&mut plan, &self.cluster, &covered.points);
+            long_preemptions::add(&mut plan, &self.cluster, &self.settings, &covered.points);
         } else {
             plan.add_preemptions(&self.cluster, &BTreeMap::new());
         }

@@ -368,8 +368,8 @@ impl Run {
         tested
     }
 
-    /// The number of disk errors without a restart whose server has shown how it copes: it has
-    /// exited by itself, or a later call has succeeded, before any fault has killed it.
+    /// The number of disk errors without a restart that are tested: before any fault has killed
+    /// the server, it has exited by itself, or a later call has succeeded at any server.
     pub fn errors_without_restart(&self) -> usize {
         let is_tested = |(index, begin): &(usize, &TimedEvent)| {
             let Event::FaultBegins(Fault::DiskErrorWithoutRestart(server)) = begin.event else {

@@ -163,6 +163,12 @@ fn a_crash_follows_a_long_preemption_in_a_programs_own_package() {
     let passed = folder.expect(&locked, 0, "preemptions by package: ");
     assert!(passed.contains(" in main\n"), "{passed}");
     assert!(is_held_in_apply_until_a_crash(&folder.json("run.json")));
+
+    folder.write("applier.toml", &format!("starvation = 0.05\n{APPLIER}"));
+    folder.expect(&locked, 0, "no violation");
+    let trace = folder.json("run.json");
+    let planned = trace["trace"]["plan"]["preemptions"].as_array().unwrap();
+    assert!(planned.iter().all(|it| it["delay"].as_u64().unwrap() <= 50_000), "{planned:?}");
 }
 
 /// The server commits the number of an entry that it has not applied yet, and crashes.
