@@ -187,7 +187,7 @@ fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_is_slow() {
 /// The files that may contain `unsafe` code: the primitives, their replacements under loom, the
 /// vDSO and the system calls of the supervisor, those of its tests of disks, datagrams and arm64,
 /// the counters of source coverage, and one call of the allocator.
-const UNSAFE: [&str; 12] = [
+const UNSAFE: [&str; 13] = [
     "models/local/",
     "sim-tests/local/over_loom.rs",
     "src/cluster/tests/source_coverage.rs",
@@ -198,6 +198,7 @@ const UNSAFE: [&str; 12] = [
     "src/supervisor/tests/arch/aarch64/",
     "src/supervisor/tests/datagrams.rs",
     "src/supervisor/tests/disk/interpreter.rs",
+    "src/supervisor/tests/disk/raw_calls.rs",
     "src/supervisor/tests/overlays/mapping.rs",
     "src/support/allocator.rs",
 ];

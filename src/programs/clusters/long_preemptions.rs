@@ -18,8 +18,8 @@ use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::time::{MILLISECOND, Time};
 
-/// The longest such preemption. The shortest lasts a quarter of that, since most servers commit, and
-/// send heartbeats, every 100 ms or more often.
+/// The longest such preemption. The shortest lasts a quarter of that, since most servers commit,
+/// and send heartbeats, every 100 ms or more often.
 const DELAY_MAX: Time = 400 * MILLISECOND;
 /// One in `UNPREEMPTED_ONE_IN` nodes of a fault gets no such preemption.
 const UNPREEMPTED_ONE_IN: u64 = 4;

@@ -339,8 +339,8 @@ impl Call {
 impl Run {
     /// The faults whose effects a call could show. Such a fault has hit a node or a packet, and a
     /// call has succeeded that began after the fault did, or after its end if it is a disk error or
-    /// kills a node that restarts. The faults of the script are left out. If only a script checks the run,
-    /// the fault must also come between its start and its last answer.
+    /// kills a node that restarts. The faults of the script are left out. If only a script checks
+    /// the run, the fault must also come between its start and its last answer.
     pub fn tested_faults(&self) -> Vec<&Fault> {
         let successes = self.calls.iter().filter(|call| call.has_succeeded());
         let last_success = successes.map(|call| call.invoked.position).max().unwrap_or(0);

@@ -80,6 +80,11 @@ fn main() -> ExitCode {
         server_nodes::main(&Vec::from_iter(std::env::args().skip(2)));
         return ExitCode::SUCCESS;
     }
+    #[cfg(target_os = "linux")]
+    if std::env::args().nth(1).is_some_and(|role| role == "set-node") {
+        replica_nodes::main(&Vec::from_iter(std::env::args().skip(2)));
+        return ExitCode::SUCCESS;
+    }
     if std::env::var_os(common::AS_COMMAND).is_some() {
         return seedbed::cli::main_with_extension([], &[], seedbed_programs::extension());
     }

@@ -26,11 +26,11 @@ long-faults = true
 bug = "none"
 [[server]]
 names = ["s1"]
-command = "./self cluster-node replica s2 {bug}"
+command = "./self set-node replica s2 {bug}"
 ready = { port = 7000 }
 [[server]]
 names = ["s2"]
-command = "./self cluster-node replica s1 {bug}"
+command = "./self set-node replica s1 {bug}"
 ready = { port = 7000 }
 [[client]]
 names = ["c1", "c2"]
@@ -52,7 +52,7 @@ fault-interval = 1
 bug = "none"
 [[server]]
 names = ["s1"]
-command = "./self cluster-node snapshots {bug}"
+command = "./self set-node snapshots {bug}"
 ready = { port = 7000 }
 [[client]]
 names = ["c1"]

@@ -14,6 +14,14 @@ use crate::server_nodes::serve;
 
 type Set = BTreeSet<u64>;
 
+pub fn main(arguments: &[String]) {
+    match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
+        ["snapshots", bug] => snapshots(bug),
+        ["replica", peer, bug] => replica(peer, bug),
+        _ => panic!("there is no node {arguments:?}"),
+    }
+}
+
 /// Replaces the file `set` atomically and durably.
 fn save(set: &Set, bug: &str) -> io::Result<()> {
     let mut file = match File::create("set.new") {
@@ -44,7 +52,7 @@ fn load(bug: &str) -> Set {
 /// - `ignores-read`: it takes a file that it can't read for an empty one.
 /// - `stuck`: after one error, it answers no `add`.
 /// - `exits-late`, which is no bug: it exits five seconds after an error.
-pub fn snapshots(bug: &str) {
+fn snapshots(bug: &str) {
     let mut set = load(bug);
     let mut is_stuck = false;
     serve("none", |call| {
@@ -71,7 +79,7 @@ pub fn snapshots(bug: &str) {
 ///
 /// - `backlog`: of the elements that it gets while it is alone, it sends only 8 until it restarts.
 /// - `unlogged`: while it is alone, it saves nothing.
-pub fn replica(peer: &str, bug: &str) {
+fn replica(peer: &str, bug: &str) {
     struct State {
         set: Set,
         heard: Instant,

@@ -25,8 +25,6 @@ pub fn main(arguments: &[String]) {
     match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
         ["store", object, syncs] => store(object, syncs == "yes", "none"),
         ["store", object, syncs, bug] => store(object, syncs == "yes", bug),
-        ["snapshots", bug] => crate::replica_nodes::snapshots(bug),
-        ["replica", peer, bug] => crate::replica_nodes::replica(peer, bug),
         ["cache", host, falls_back] => cache(host, falls_back == "yes"),
         ["client", host] => client(host, 0),
         ["client", host, padding] => client(host, padding.parse().unwrap()),

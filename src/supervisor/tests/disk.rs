@@ -5,6 +5,7 @@ mod interpreter;
 mod model;
 mod pages;
 mod points;
+mod raw_calls;
 mod real;
 mod writeback;
 

@@ -3,7 +3,7 @@
 //!
 //! - **In the first boot**, one node may be hit. Each 32 consecutive seeds try its first 32 points.
 //! - **In a recovery**, a node is hit at any of its points, after every third restart. The
-//!   calls that open or read a file are counted apart, so that they take no crashes from the others.
+//!   calls that open or read a file are counted apart, so that they take no crashes from others.
 //! - **During the load**, faults become available at even intervals. A point that the run has
 //!   seldom visited, and has not hit yet, is the most likely to take one. Besides, the seeds
 //!   take turns at the rarer kinds of call, and give one such call a disk error.

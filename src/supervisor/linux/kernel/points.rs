@@ -188,7 +188,7 @@ impl Kernel {
         self.point_at(kind, &real)
     }
 
-    /// The point that `find` gives for `call`, if there is one, and what the observer decides there.
+    /// The point that `find` gives for `call`, if any, and what the observer decides there.
     pub(super) fn decide(
         &self,
         call: &Syscall,

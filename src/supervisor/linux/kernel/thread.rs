@@ -5,7 +5,6 @@ use std::rc::Rc;
 use nix::poll::PollFlags;
 use nix::{Result, libc};
 
-use super::async_io::ContextId;
 use super::descriptors::File;
 use crate::linux::affinity::Placement;
 use crate::linux::arch::{NO_CALL, Registers};
@@ -21,6 +20,9 @@ use crate::time::Time;
 
 /// The virtual id of a thread, a process or a process group.
 pub(super) type Id = i32;
+
+/// A context of asynchronous I/O, by its process and the address that is its id there.
+pub(super) type ContextId = (Id, u64);
 
 /// The emulated kernel's state of one thread.
 pub(super) struct Thread {

@@ -12,92 +12,13 @@ use rustix::event::{EventfdFlags, eventfd};
 use seedbed_supervisor::Rules;
 use seedbed_supervisor::point::CallKind;
 
-use super::interpreter::{open, syscall, with_machine_under};
+use super::interpreter::with_machine_under;
+use super::raw_calls::{
+    Context, FSYNC, PREAD, PWRITE, PWRITEV, address, address_of_output, request, syscall, write,
+};
 use super::writeback::posix;
 use super::{OLD, assert_outcomes};
 use crate::common::{guest, lines};
-
-const PREAD: i64 = 0;
-const PWRITE: i64 = 1;
-const FSYNC: i64 = 2;
-const PWRITEV: i64 = 8;
-
-/// An `iocb`, in its eight words.
-type Request = [i64; 8];
-
-fn address<T: ?Sized>(value: &T) -> i64 {
-    std::ptr::from_ref(value).cast::<u8>().expose_provenance() as i64
-}
-
-fn address_of_output<T: ?Sized>(value: &mut T) -> i64 {
-    std::ptr::from_mut(value).cast::<u8>().expose_provenance() as i64
-}
-
-/// A request whose event has the data 7.
-fn request(opcode: i64, file: &File, flags: i32, [buffer, length, offset]: [i64; 3]) -> Request {
-    let fd = i64::from(file.as_raw_fd());
-    [7, i64::from(flags) << 32, opcode | fd << 32, buffer, length, offset, 0, 0]
-}
-
-fn write(file: &File, flags: i32, bytes: &str, offset: i64) -> Request {
-    request(PWRITE, file, flags, [address(bytes), bytes.len() as i64, offset])
-}
-
-#[derive(Clone, Copy)]
-struct Context(i64);
-
-impl Context {
-    fn new() -> io::Result<Context> {
-        let mut id = 0;
-        syscall(SYS_io_setup, &[8, address_of_output(&mut id)]).map(|_| Context(id))
-    }
-
-    fn submit(self, requests: &mut [Request]) -> io::Result<i64> {
-        let list = Vec::from_iter(requests.iter_mut().map(address_of_output));
-        syscall(SYS_io_submit, &[self.0, list.len() as i64, address(&list[..])])
-    }
-
-    /// The results of `count` requests, or of fewer after so many `milliseconds`.
-    fn results(self, count: usize, milliseconds: i64) -> io::Result<Vec<i64>> {
-        let mut events = vec![[0_i64; 4]; count];
-        let timeout = [milliseconds / 1_000, milliseconds % 1_000 * 1_000_000];
-        let output = address_of_output(&mut events[..]);
-        let arguments = [self.0, count as i64, count as i64, output, address(&timeout)];
-        events.truncate(syscall(SYS_io_getevents, &arguments)? as usize);
-        assert!(events.iter().all(|[data, ..]| *data == 7));
-        Ok(events.iter().map(|[_, _, result, _]| *result).collect())
-    }
-
-    /// The result of one request.
-    fn run(self, request: Request) -> io::Result<i64> {
-        self.submit(&mut [request])?;
-        let result = self.results(1, 60_000)?[0];
-        if result < 0 { Err(io::Error::from_raw_os_error(-result as i32)) } else { Ok(result) }
-    }
-
-    fn destroy(self) -> io::Result<i64> {
-        syscall(SYS_io_destroy, &[self.0])
-    }
-}
-
-/// Carries out a command `async ...` of the interpreter.
-pub fn interpret(words: &[&str]) -> io::Result<()> {
-    let context = Context::new()?;
-    let file = open(words[1], 0)?;
-    let sync = request(FSYNC, &file, 0, [0; 3]);
-    match *words {
-        ["write", _, bytes] => _ = context.run(write(&file, 0, bytes, 0))?,
-        ["write-dsync", _, bytes] => _ = context.run(write(&file, RWF_DSYNC, bytes, 0))?,
-        ["fsync", _] => _ = context.run(sync)?,
-        ["fsync-unread", _] => return context.submit(&mut [sync]).map(drop),
-        ["batch", _, bytes] => {
-            let mut requests = [write(&file, RWF_DSYNC, bytes, 0), write(&file, 0, bytes, 1), sync];
-            assert_eq!(context.submit(&mut requests)?, 3);
-        }
-        _ => panic!("there is no command {words:?}"),
-    }
-    context.destroy().map(drop)
-}
 
 /// Makes requests in the empty `folder`, and describes their results.
 fn observations(folder: &Path) -> Vec<String> {

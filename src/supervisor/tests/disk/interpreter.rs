@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use nix::errno::Errno;
 use nix::libc::{self, MAP_PRIVATE, MAP_SHARED, PROT_READ, PROT_WRITE};
 use rustix::fs::{AtFlags, CWD, FallocateFlags, MemfdFlags, Mode, RenameFlags};
 use rustix::io::ReadWriteFlags;
@@ -22,6 +21,7 @@ use seedbed_supervisor::local::{Devices, LocalProcess, Tracer, with_tracer};
 use seedbed_supervisor::point::{CallKind, Decision, DiskError, Extent, Observer, Point};
 use seedbed_supervisor::{Launch, Output, Rules};
 
+use super::raw_calls::{self, syscall};
 use crate::common::guest;
 
 /// The observer of a machine's points.
@@ -202,13 +202,6 @@ pub fn open(path: &str, flags: i32) -> io::Result<File> {
     File::options().read(true).write(true).custom_flags(flags).open(path)
 }
 
-#[expect(unsafe_code, reason = "no wrapper makes exactly these calls")]
-pub fn syscall(number: i64, arguments: &[i64]) -> io::Result<i64> {
-    let [a, b, c, d, e, f] = std::array::from_fn(|at| arguments.get(at).copied().unwrap_or(0));
-    // SAFETY: the callers' pointers are valid, and they change only mappings that they have made.
-    Ok(Errno::result(unsafe { libc::syscall(number, a, b, c, d, e, f) })?)
-}
-
 fn map(file: &File, access: i32, flags: i32) -> io::Result<i64> {
     syscall(libc::SYS_mmap, &[0, 1 << 16, access.into(), flags.into(), file.as_raw_fd().into()])
 }
@@ -246,7 +239,7 @@ pub fn change_file(words: &[&str]) -> io::Result<()> {
             rustix::io::pwritev2(open(path, 0)?, &bytes, at.parse().unwrap_or(u64::MAX), flags)?;
         }
         ["read", path] => _ = open(path, 0)?.read_at(&mut [0], 0)?,
-        ["async", ref rest @ ..] => super::async_io::interpret(rest)?,
+        ["async", ref rest @ ..] => raw_calls::interpret(&open(rest[1], 0)?, rest)?,
         ["copy", from, to, at] => {
             let (from, to) = (open(from, 0)?, open(to, 0)?);
             rustix::fs::copy_file_range(from, None, to, Some(&mut number(at)), 3)?;

@@ -18,7 +18,7 @@ use seedbed_support::small::SmallMap;
 use super::Kernel;
 use super::descriptors::File;
 use super::disk::errno_of;
-use super::thread::{Action, Event, Id, Syscall, Wait};
+use super::thread::{Action, ContextId, Event, Id, Syscall, Wait};
 use crate::disk::Syncer;
 use crate::linux::abi::{IoEvent, Iocb};
 use crate::linux::arch::libc::*;
@@ -35,9 +35,6 @@ const CAPACITY_MAX: u64 = 65_536;
 const CAPACITY_MIN: u64 = 127;
 /// The flag of a request whose completion is added to an `eventfd`.
 const IOCB_FLAG_RESFD: u32 = 1;
-
-/// A context, by its process and the address that is its id there.
-pub(super) type ContextId = (Id, u64);
 
 /// A request whose event the program has not read.
 struct Request {
