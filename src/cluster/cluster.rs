@@ -129,7 +129,8 @@ impl<O: Object> Cluster<O> {
 
     /// Like [`simulate`](Self::simulate), but no variable replaces these `seeds`, such as
     /// `[5, 1684]`. Any edit of the code may give a seed another run, so keep a failure as a trace.
-    /// The test is still vacuous unless these seeds test each of its kinds of fault.
+    /// The test is still vacuous unless these seeds test each kind of fault that they use. With
+    /// several servers, an odd seed may use only some kinds.
     #[doc(alias("fixed seed", "pin a seed"))]
     #[track_caller]
     pub fn simulate_seeds(self, seeds: impl IntoIterator<Item = u64>) -> Report {

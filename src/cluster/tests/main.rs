@@ -10,6 +10,7 @@ mod histories;
 mod logs;
 mod manual;
 mod oracles;
+mod profiles;
 mod replicated;
 mod retries;
 mod schedules;

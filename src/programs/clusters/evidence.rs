@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::statistics::{Incident, Statistics};
+use super::statistics::{Incident, Statistics, unused_kinds};
 use super::{Summary, Test};
 use crate::harness::aim::NO_DISK_ERROR;
 use crate::harness::front_end::{FrontEnd, Setting};
@@ -77,17 +77,23 @@ impl Gap<'_> {
         let Statistics { assertions, custom_faults, incidents, aimed, .. } = &totals.statistics;
         let runs = |message: &String| assertions.get(message).copied();
         let lacks = |incident, server: &String| !incidents.of(incident).contains_key(server);
+        let unused = unused_kinds(totals);
+        let is_used = |kind: Nemesis| !unused.contains(&kind);
+        let is_untested = |kind: &&Nemesis| is_used(**kind) && !totals.has_tested(**kind);
         if let Some(message) = subject.required_assertions.iter().find(|it| runs(it) < Some(1)) {
             Some(Gap::Assertion { message, is_reported: runs(message).is_some() })
         } else if subject.has_leader && *aimed == 0 {
             Some(Gap::Leader)
-        } else if let Some(kind) = settings.nemesis.iter().find(|it| !totals.has_tested(**it)) {
+        } else if let Some(kind) = settings.nemesis.iter().find(is_untested) {
             Some(Gap::Fault(*kind))
-        } else if totals.statistics.errors_without_restart == Some(0) {
+        } else if totals.statistics.errors_without_restart == Some(0) && is_used(Nemesis::DiskError)
+        {
             Some(Gap::ErrorWithoutRestart)
         } else if totals.statistics.delays == Some(0) {
             Some(Gap::Delay)
-        } else if let Some((name, _)) = custom_faults.iter().find(|(_, runs)| **runs == 0) {
+        } else if let Some((name, _)) = custom_faults.iter().find(|(_, runs)| **runs == 0)
+            && is_used(Nemesis::Command)
+        {
             Some(Gap::CustomFault(name))
         } else if let Some(server) =
             subject.upgradable.iter().find(|it| lacks(Incident::Upgraded, it))

@@ -1,8 +1,13 @@
 //! The faults of a cluster: what each one hits, and how it is described.
 
 mod drawing;
+mod episodes;
+mod profile;
+#[cfg(test)]
+mod tests;
 
 pub use drawing::{draw, validate};
+pub use profile::Profile;
 
 use std::collections::BTreeSet;
 
@@ -11,7 +16,11 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::Cluster;
 use super::targets::Link;
+use crate::harness::period::PlannedFault;
 use crate::harness::settings::{Nemesis, name_of};
+
+/// The kinds of fault that can hold messages. A test that has both holds them as the first.
+const HOLD_KINDS: [Nemesis; 2] = [Nemesis::SlowLink, Nemesis::Partition];
 
 /// A fault of a cluster, with the links or the index of the node that it hits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +39,13 @@ pub enum Fault {
     SlowLink {
         links: BTreeSet<Link>,
         milliseconds: u16,
+    },
+    /// The TCP connections that are open when the fault begins deliver nothing over `links` until
+    /// it ends, and then all that they have sent. It is a fault of the `kind` partition or slow
+    /// link, and a slow link holds datagrams too.
+    Hold {
+        links: BTreeSet<Link>,
+        kind: Nemesis,
     },
     Pause(usize),
     Crash(usize),
@@ -74,6 +90,37 @@ pub enum LeaderFault {
     PowerLoss,
     /// The fault with this index among those that the cluster file defines.
     Command(usize),
+    /// A [`Fault::Hold`] of these `links` of the target.
+    Hold {
+        links: HeldLinks,
+        kind: Nemesis,
+    },
+}
+
+/// Which of the links between a server and the other servers are held. A number chooses one of
+/// those servers, modulo their count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum HeldLinks {
+    ToAll,
+    To(usize),
+    From(usize),
+}
+
+impl HeldLinks {
+    /// The fault of this `kind` at the links of `node`; `None` if they are all spared.
+    fn hold(self, node: usize, kind: Nemesis, cluster: &Cluster) -> Option<Fault> {
+        let peers = Vec::from_iter(cluster.servers().filter(|peer| *peer != node));
+        let peer = |number: usize| peers.get(number.checked_rem(peers.len())?);
+        let all = match self {
+            HeldLinks::ToAll => Vec::from_iter(peers.iter().map(|peer| [node, *peer])),
+            HeldLinks::To(number) => vec![[node, *peer(number)?]],
+            HeldLinks::From(number) => vec![[*peer(number)?, node]],
+        };
+        let links: BTreeSet<Link> =
+            by_insertion(all.into_iter().filter(|link| cluster.targets.may_fail(*link)));
+        (!links.is_empty()).then_some(Fault::Hold { links, kind })
+    }
 }
 
 impl LeaderFault {
@@ -101,6 +148,7 @@ impl LeaderFault {
                 }
                 return Some(Fault::Partition(links));
             }
+            LeaderFault::Hold { links, kind } => return links.hold(node, kind, cluster),
             LeaderFault::Pause => Fault::Pause(node),
             LeaderFault::Crash => Fault::Crash(node),
             LeaderFault::PowerLoss => Fault::PowerLoss(node),
@@ -119,6 +167,7 @@ impl Fault {
                 is_defined(index) && cluster.servers().contains(&node)
             }
             Fault::AtLeader(LeaderFault::Command(index)) if !is_defined(index) => false,
+            _ if self.is_hold() && !HOLD_KINDS.contains(&self.kind()) => false,
             Fault::AtLeader(_) => cluster.tasks.leader.is_some(),
             _ => self.nodes().iter().all(|node| *node < cluster.clients().end),
         }
@@ -148,6 +197,7 @@ impl Fault {
             Fault::Duplication(_) => Nemesis::Duplication,
             Fault::Reset(_) => Nemesis::Reset,
             Fault::SlowLink { .. } => Nemesis::SlowLink,
+            Fault::Hold { kind, .. } | Fault::AtLeader(LeaderFault::Hold { kind, .. }) => *kind,
             Fault::Pause(_) | Fault::AtLeader(LeaderFault::Pause) => Nemesis::Pause,
             Fault::Crash(_) | Fault::AtLeader(LeaderFault::Crash) => Nemesis::Crash,
             Fault::PowerLoss(_) | Fault::AtLeader(LeaderFault::PowerLoss) => Nemesis::PowerLoss,
@@ -160,13 +210,18 @@ impl Fault {
         }
     }
 
+    pub fn is_hold(&self) -> bool {
+        matches!(self, Fault::Hold { .. } | Fault::AtLeader(LeaderFault::Hold { .. }))
+    }
+
     pub fn links(&self) -> Option<&BTreeSet<Link>> {
         match self {
             Fault::Partition(links)
             | Fault::Loss(links)
             | Fault::Duplication(links)
             | Fault::Reset(links)
-            | Fault::SlowLink { links, .. } => Some(links),
+            | Fault::SlowLink { links, .. }
+            | Fault::Hold { links, .. } => Some(links),
             _ => None,
         }
     }
@@ -197,6 +252,9 @@ impl Fault {
             Fault::SlowLink { ref links, milliseconds } => {
                 format!("packets take {milliseconds} ms more: {}", listed(links, cluster))
             }
+            Fault::Hold { ref links, .. } => {
+                format!("messages are held: {}", listed(links, cluster))
+            }
             Fault::Pause(node) => format!("{} pauses", cluster.name_of(node)),
             Fault::Crash(node) => format!("{} crashes", cluster.name_of(node)),
             Fault::Stop(node) => format!("{} gets SIGTERM", cluster.name_of(node)),
@@ -211,7 +269,18 @@ impl Fault {
             Fault::Command { index, node } => {
                 format!("`{}` hits {}", cluster.tasks.faults[index].name, cluster.name_of(node))
             }
+            Fault::AtLeader(LeaderFault::Hold { .. }) => {
+                "the leader's messages are held".to_owned()
+            }
             Fault::AtLeader(_) => format!("a {} hits the leader", name_of(&self.kind())),
+        }
+    }
+
+    /// The node that this fault hits, or the nodes that it cuts off.
+    pub fn victims(&self) -> Vec<usize> {
+        match self.links() {
+            Some(_) => self.smaller_side(),
+            None => self.nodes().into_iter().collect(),
         }
     }
 
@@ -237,6 +306,9 @@ impl Fault {
             Fault::Duplication(_) => "the duplication of packets ends".to_owned(),
             Fault::Reset(_) => "the resets of connections end".to_owned(),
             Fault::SlowLink { .. } => "the links are fast again".to_owned(),
+            Fault::Hold { ref links, .. } => {
+                format!("the held messages are released: {}", listed(links, cluster))
+            }
             Fault::Pause(node) => format!("{} resumes", cluster.name_of(node)),
             Fault::ClockJump { node, .. } => {
                 format!("{}'s clock jumps back", cluster.name_of(node))
@@ -256,6 +328,13 @@ impl Fault {
                 return None;
             }
         })
+    }
+}
+
+impl PlannedFault<Fault> {
+    /// Whether this fault and `other` are one occurrence of a kind, which hits several nodes.
+    fn is_with(&self, other: &PlannedFault<Fault>) -> bool {
+        (self.begin, self.fault.kind()) == (other.begin, other.fault.kind())
     }
 }
 

@@ -24,14 +24,6 @@ const DELAY_MAX: Time = 400 * MILLISECOND;
 /// One in `UNPREEMPTED_ONE_IN` nodes of a fault gets no such preemption.
 const UNPREEMPTED_ONE_IN: u64 = 4;
 
-/// The nodes that `fault` kills or cuts off.
-fn victims(fault: &Fault) -> Vec<usize> {
-    match *fault {
-        Fault::Crash(node) | Fault::PowerLoss(node) => vec![node],
-        _ => fault.smaller_side(),
-    }
-}
-
 /// For how long a thread may be held before `fault`. After a partition the thread goes on, which a
 /// program has to cope with only if its test has pauses or a `starvation`.
 fn longest_delay(fault: &Fault, cluster: &Cluster, settings: &Settings) -> Time {
@@ -51,9 +43,10 @@ pub fn add(
     let may_be_held = |node: &usize| {
         cluster.targets.nodes.contains(node) && cluster.preempted_nodes().contains(node)
     };
-    for planned in &plan.faults {
+    let kills_or_cuts_off = |fault: &Fault| fault.kills() || matches!(fault, Fault::Partition(_));
+    for planned in plan.faults.iter().filter(|planned| kills_or_cuts_off(&planned.fault)) {
         let longest = longest_delay(&planned.fault, cluster, settings);
-        for node in victims(&planned.fault).into_iter().filter(may_be_held) {
+        for node in planned.fault.victims().into_iter().filter(may_be_held) {
             if random.one_in(UNPREEMPTED_ONE_IN) {
                 continue;
             }

@@ -315,7 +315,7 @@ impl test::Test for Test {
     ) -> Result<Option<&'a PreemptionPoints>, String> {
         let covered = |stage| self.covered(commands, stage);
         let group_of = |node: usize| self.cluster.nodes[node].group;
-        let last = self.stage_of(u64::MAX);
+        let last = self.last_stage();
         let stage = stages::first_with_points(&plan.preemptions, last, &covered, &group_of)?;
         Ok(stage.points.get(&group_of(node)))
     }

@@ -7,7 +7,7 @@ use seedbed_support::sorting::CompactSort;
 use serde_json::Value;
 
 use super::cluster::Cluster;
-use super::faults::{self, Fault};
+use super::faults::{self, Fault, Profile};
 use super::permanent;
 use super::workload::Workload;
 use crate::harness::aim::{Aims, Scope};
@@ -84,6 +84,7 @@ impl Plan {
         Scope {
             settings: settings.clone(),
             seed: self.seed,
+            later_kinds: Profile::of(cluster, settings, self.seed).aimed_kinds(),
             nodes: cluster.targets.restarted_nodes(),
             spared: cluster.targets.spared_points.clone(),
             surviving_nodes: if cluster.survives_disk_errors { cluster.servers() } else { 0..0 },

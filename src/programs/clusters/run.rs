@@ -513,7 +513,7 @@ impl Run {
                 }
                 _ => true,
             };
-            if has_duration && Some(end.time) <= last_success {
+            if has_duration && !fault.is_hold() && Some(end.time) <= last_success {
                 longest.note(fault.kind(), end.time - begin.time);
             }
         }

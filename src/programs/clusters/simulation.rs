@@ -13,6 +13,7 @@ mod core_file;
 mod coverage;
 mod final_calls;
 mod health;
+mod holds;
 mod injection;
 mod life;
 mod links;
@@ -60,6 +61,7 @@ use crate::harness::verdict::Stop;
 use clients::Client;
 use contacts::Contacts;
 use final_calls::FinalCalls;
+use holds::Hold;
 use life::Life;
 use links::Links;
 use machines::Machine;
@@ -100,6 +102,7 @@ struct Simulation<'a> {
     /// The state of each client of the plan, by its node index.
     clients: SmallMap<usize, Client>,
     links: Links<'a>,
+    holds: Vec<Hold>,
     contacts: Contacts,
     outside: OutsideFiles,
     /// The faults that are present, in the order in which they began, each with its index. A
@@ -185,6 +188,7 @@ impl<'a> Simulation<'a> {
             machines: machines.collect::<Result<_, _>>()?,
             clients: plan.extra.clients.iter().map(|client| (*client, Client::default())).collect(),
             links: Links::new(test, plan),
+            holds: Vec::new(),
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::cluster::{ClientKind, Role};
-use super::faults::Fault;
+use super::faults::{Fault, Profile};
 use super::host::Commands;
 use super::run::Event;
 use super::{Test, Trace};
@@ -196,13 +196,19 @@ pub struct Statistics {
     /// The number of faults for which the leader was found.
     #[serde(default)]
     pub aimed: u64,
+    /// The number of tested faults that have held messages.
+    #[serde(default)]
+    pub holds: u64,
+    /// For each kind of fault, the number of runs whose profile leaves it out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub runs_without_kind: BTreeMap<Nemesis, u64>,
     /// The number of runs that have checked the recovery. Those of an older shard have not.
     #[serde(default)]
     pub runs_with_recovery: u64,
     /// The number of runs under the rules that follow seedbed 0.3.0. Those of an older shard had no
     /// separate `/tmp`, and milder long faults and disk errors. Any upgrade has counted in them.
-    #[serde(default)]
-    pub runs_with_tmp_setting: u64,
+    #[serde(default, rename = "runs_with_tmp_setting")]
+    pub runs_with_latest_rules: u64,
 }
 
 impl AddAssign for Statistics {
@@ -212,6 +218,10 @@ impl AddAssign for Statistics {
         add(&mut self.undone, next.undone);
         add(&mut self.packets, next.packets);
         add(&mut self.aimed, next.aimed);
+        add(&mut self.holds, next.holds);
+        for (kind, runs) in next.runs_without_kind {
+            add(self.runs_without_kind.entry(kind).or_default(), runs);
+        }
         add(&mut self.preemptions, next.preemptions);
         for (package, preemptions) in next.preempted_packages {
             add(self.preempted_packages.entry(package).or_default(), preemptions);
@@ -230,7 +240,7 @@ impl AddAssign for Statistics {
             add(self.custom_faults.entry(name).or_default(), runs);
         }
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
-        add(&mut self.runs_with_tmp_setting, next.runs_with_tmp_setting);
+        add(&mut self.runs_with_latest_rules, next.runs_with_latest_rules);
         add(&mut self.runs_with_all_servers, next.runs_with_all_servers);
         self.longest_fault = self.longest_fault.max(next.longest_fault);
         self.longest_faults.add(next.longest_faults);
@@ -242,6 +252,12 @@ impl AddAssign for Statistics {
             }
         }
     }
+}
+
+/// The kinds of fault that the profiles of all runs leave out. Consecutive seeds have none.
+pub fn unused_kinds(totals: &Totals<Statistics>) -> Vec<Nemesis> {
+    let all = totals.statistics.runs_without_kind.iter();
+    all.filter(|(_, runs)| **runs == totals.runs()).map(|(kind, _)| *kind).collect()
 }
 
 /// For each of the user's faults, 1 if a run that holds has tested it, and else 0. The counts of a
@@ -277,7 +293,7 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
         scripted: run.scripted.len() as u64,
         runs_with_recovery: 1,
-        runs_with_tmp_setting: 1,
+        runs_with_latest_rules: 1,
         runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),
         ..Statistics::default()
     };
@@ -291,7 +307,17 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         ..Totals::of_verdict(plan.seed, verdict)
     };
     run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
-    run.tested_faults().iter().for_each(|fault| totals.count_fault(fault.kind()));
+    for fault in run.tested_faults() {
+        if fault.is_hold() {
+            statistics.holds += 1;
+        } else {
+            totals.count_fault(fault.kind());
+        }
+    }
+    let used = Profile::of(&test.cluster, &test.settings, plan.seed).kinds;
+    for kind in test.settings.nemesis.iter().filter(|kind| !used.contains(kind)) {
+        statistics.runs_without_kind.insert(*kind, 1);
+    }
     totals.count_points(&run.points.0);
     if *verdict == Verdict::Holds {
         statistics.longest_faults = run.longest_faults(&test.cluster);

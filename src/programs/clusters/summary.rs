@@ -7,7 +7,7 @@ use seedbed_support::sorting::CompactSort;
 use serde_json::{Value, json};
 
 use super::Summary;
-use super::statistics::{Incident, Occurrences, Statistics};
+use super::statistics::{Incident, Occurrences, Statistics, unused_kinds};
 use crate::harness::front_end::Setting;
 use crate::harness::long_faults::LENGTHS;
 use crate::harness::settings::{Nemesis, Settings, name_of};
@@ -65,7 +65,7 @@ pub fn settings_line(Summary { subject, settings, front_end, .. }: &Summary) -> 
 
 pub fn warnings(summary: &Summary) -> Vec<String> {
     let totals = &summary.totals;
-    let Statistics { runs_with_recovery, runs_with_tmp_setting, .. } = totals.statistics;
+    let Statistics { runs_with_recovery, runs_with_latest_rules, .. } = totals.statistics;
     let mut warnings = Vec::new();
     if let old @ 1.. = totals.runs().saturating_sub(runs_with_recovery) {
         warnings.push(format!(
@@ -75,7 +75,7 @@ pub fn warnings(summary: &Summary) -> Vec<String> {
         ));
     }
     // The runs without the check of the recovery are not named twice.
-    if let stale @ 1.. = runs_with_recovery.saturating_sub(runs_with_tmp_setting) {
+    if let stale @ 1.. = runs_with_recovery.saturating_sub(runs_with_latest_rules) {
         warnings.push(format!(
             "an earlier seedbed has made {} with `/tmp` on the file system of each node's folder, \
              and with milder rules for long faults, disk errors and upgrades: run those shards \
@@ -110,6 +110,11 @@ pub fn notes(summary: &Summary) -> Vec<String> {
     }
     let incidents = [Exited, Stopped, Unreached, UnableToWrite, UnansweredScript, FailedTasks];
     notes.extend(notes_on(summary, &incidents));
+    let unused = Vec::from_iter(unused_kinds(totals).iter().map(|it| it.name(summary.front_end)));
+    if !unused.is_empty() {
+        let unused = unused.join(", ");
+        notes.push(format!("the load has no {unused}: any two consecutive seeds have every kind"));
+    }
     if summary.verdict() == Verdict::Holds
         && summary.settings.long_faults
         && counts.longest_fault < *LENGTHS.start()
@@ -166,6 +171,9 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
     if aimed > 0 {
         faults.push(format!("{aimed} aimed at the leader"));
     }
+    if let holds @ 1.. = totals.statistics.holds {
+        faults.push(format!("{holds} with held messages"));
+    }
     if let Some(errors) = totals.statistics.errors_without_restart {
         faults.push(format!("{} without a forced restart", counted(errors, "disk error")));
     }
@@ -218,6 +226,7 @@ pub fn add_json(Summary { subject, totals, .. }: &Summary, report: &mut Value) {
         "unsynced_operations": totals.statistics.unsynced,
         "undone_operations": totals.statistics.undone,
         "aimed_at_leader": totals.statistics.aimed,
+        "holds": totals.statistics.holds,
         "longest_fault_microseconds": totals.statistics.longest_fault,
         "longest_fault_microseconds_by_kind": totals.statistics.longest_faults,
         "runs_with_all_servers": totals.statistics.runs_with_all_servers,

@@ -21,6 +21,8 @@ pub enum Fate {
     Arrives(Time),
     /// A fault drops the packet, or its receiver has no power.
     IsLost,
+    /// A fault holds the packet. It is captured again when it is released.
+    IsHeld,
     /// The packet is a reset that a fault has forged.
     IsForged,
 }

@@ -49,11 +49,6 @@ impl Activity {
     }
 }
 
-/// Whether a request can wait for the end of a fault of this `kind`.
-fn is_outage(kind: Nemesis) -> bool {
-    kind.kills() || matches!(kind, Nemesis::Partition | Nemesis::Pause | Nemesis::Command)
-}
-
 /// What the faults that hit several nodes together have in common.
 #[derive(Clone, Copy, PartialEq)]
 struct Occurrence {
@@ -122,11 +117,11 @@ fn choose(all: &[Occurrence], activity: Activity, random: &mut Random) -> Option
             candidates.retain(is_better);
         }
     };
-    prefer(&|it| is_outage(it.kind));
+    prefer(&|it| it.kind.is_outage());
     match activity {
         Activity::Idle => {}
         Activity::Load => {
-            prefer(&|it| !all.iter().any(|later| is_outage(later.kind) && later.begin >= it.end));
+            prefer(&|it| !all.iter().any(|later| later.kind.is_outage() && later.begin >= it.end));
         }
         // Further faults do little to a node that is down.
         Activity::LoadAndFaults => prefer(&|it| !it.kind.kills()),
@@ -236,7 +231,7 @@ mod tests {
             overlapped += u32::from(faults.iter().any(|it| inserted.0.contains(&it.begin)));
             faults.retain(|it| it.end > Some(it.begin + 2 * SECOND));
             faults.dedup_by_key(|it| (it.begin, it.end, it.fault.kind(false)));
-            assert!(faults.len() <= 1 && faults.iter().all(|it| is_outage(it.fault.kind(false))));
+            assert!(faults.len() <= 1 && faults.iter().all(|it| it.fault.kind(false).is_outage()));
             lengths.extend(faults.iter().map(|it| it.end.unwrap() - it.begin));
             let times = std::iter::successors(Some(0), |it| {
                 Some(next_call(&settings, seed, &inserted, *it, 100_000))

@@ -74,16 +74,33 @@ pub struct PreemptionPoints {
     /// For each kind in `SHARES`, the indices of its `instructions`: all of them, and those outside
     /// Go's standard library.
     by_kind: [[Vec<usize>; 2]; SHARES.len()],
-    /// The atomic instructions of each package outside the standard libraries.
-    by_package: Vec<Vec<Site>>,
+    /// The packages outside the standard libraries that have atomic instructions.
+    packages: Vec<Package>,
     sync: SyncPoints,
     /// The busy loops of the coverage run, which no seed has to find again.
     pub busy_loops: Vec<Site>,
 }
 
+/// A crate, a Go package or a file.
+struct Package {
+    atomics: Vec<Site>,
+    /// The package's share of the draws.
+    weight: usize,
+}
+
+/// The weight of each of the packages with these `names`, which favours a Go program's own over its
+/// dependencies. It is the number of packages of the same owner, such as `go.etcd.io/etcd`, since
+/// the program usually has most. The package `main` gets the highest weight.
+fn weights(names: &[&str]) -> Vec<usize> {
+    let owners = Vec::from_iter(names.iter().map(|name| Vec::from_iter(name.split('/').take(2))));
+    let count = |owner: &Vec<&str>| owners.iter().filter(|other| *other == owner).count();
+    let highest = owners.iter().map(count).max().unwrap_or(1);
+    owners.iter().map(|owner| if *owner == ["main"] { highest } else { count(owner) }).collect()
+}
+
 /// The atomic instructions of each package. One in the standard library of Rust or C counts for
 /// each of its callers, and the callers in C, whose files are unknown, are one package.
-fn atomics_by_package(instructions: &[Site], sync: &SyncPoints) -> Vec<Vec<Site>> {
+fn atomics_by_package(instructions: &[Site], sync: &SyncPoints) -> Vec<Package> {
     let own = instructions.iter().filter(|site| site.package().is_some());
     let called = sync.sites().filter(|site| site.is_in_runtime() && !site.callers.is_empty());
     let mut all = BTreeMap::<_, Vec<_>>::new();
@@ -92,7 +109,8 @@ fn atomics_by_package(instructions: &[Site], sync: &SyncPoints) -> Vec<Vec<Site>
             all.entry(site.package()).or_default().push(site.clone());
         }
     }
-    all.into_values().collect()
+    let weights = weights(&Vec::from_iter(all.keys().map(|name| name.unwrap_or_default())));
+    all.into_values().zip(weights).map(|(atomics, weight)| Package { atomics, weight }).collect()
 }
 
 /// Draws a number below a power of two, whose exponent is drawn from 1 to `exponent_max`.
@@ -166,7 +184,7 @@ impl PreemptionPoints {
         });
         let sync = SyncPoints::new(coverage.sync_points());
         PreemptionPoints {
-            by_package: atomics_by_package(&instructions, &sync),
+            packages: atomics_by_package(&instructions, &sync),
             instructions,
             by_kind,
             sync,
@@ -262,8 +280,9 @@ impl PreemptionPoints {
     /// Draws a package outside the standard libraries, and then one of its atomic instructions.
     /// Without a data race, other threads can't tell where a thread waits between two of those.
     pub fn draw_by_package(&self, random: &mut Random) -> Option<Site> {
-        let sites = self.by_package.get(random.index(self.by_package.len()))?;
-        Some(sites[random.index(sites.len())].clone())
+        let mut shares = self.packages.iter().flat_map(|it| std::iter::repeat_n(it, it.weight));
+        let Package { atomics, .. } = shares.nth(random.index(shares.clone().count()))?;
+        Some(atomics[random.index(atomics.len())].clone())
     }
 
     /// The points of the kind of `site`, which have callers if `site` has.
@@ -345,5 +364,15 @@ impl PreemptionPoints {
         let most = all.iter().map(|own| common_callers(own, site)).max()?;
         all.retain(|own| common_callers(own, site) == most);
         Some(all[random.index(all.len())].clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_packages_of_a_go_program_outweigh_its_dependencies() {
+        let own = ["example.org/db/raft", "example.org/db/wal", "example.org/db", "main"];
+        let others = ["example.org/metrics", "go.uber.org/zap", "go.uber.org/zap/zapcore", "tokio"];
+        assert_eq!(super::weights(&[own, others].concat()), [3, 3, 3, 3, 1, 2, 2, 1]);
     }
 }

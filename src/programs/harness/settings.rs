@@ -94,6 +94,11 @@ impl Nemesis {
         matches!(self, Nemesis::Crash | Nemesis::PowerLoss)
     }
 
+    /// Whether a request can wait for the end of a fault of this kind.
+    pub fn is_outage(self) -> bool {
+        self.kills() || matches!(self, Nemesis::Partition | Nemesis::Pause | Nemesis::Command)
+    }
+
     /// Whether the fault hits links, and not a node.
     pub fn is_of_network(self) -> bool {
         matches!(self, Nemesis::Partition | Nemesis::Loss | Nemesis::Duplication)

@@ -159,6 +159,7 @@ impl Plan {
         let period = |it: &PlannedFault<Fault>| it.begin..it.end.unwrap_or(self.duration);
         Scope {
             surviving_nodes: 0..0,
+            later_kinds: settings.nemesis.clone(),
             settings: settings.clone(),
             seed: self.seed,
             nodes: (0..self.extra.nodes).collect(),

@@ -201,7 +201,7 @@ fn aimed_faults_keep_to_their_targets() {
         let mut down = 0;
         let mut most_down = 0;
         let mut aimed = 0;
-        for seed in [1, 3, 5, 7] {
+        for seed in [1, 7, 15, 17] {
             folder.expect(
                 &test("none", &format!("{options} --seeds {seed} --save run.json")),
                 0,

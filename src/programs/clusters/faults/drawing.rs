@@ -6,6 +6,8 @@ use std::ops::Range;
 use seedbed_support::small::{SmallSet, by_insertion};
 use seedbed_support::sorting::CompactSort;
 
+use super::episodes;
+use super::profile::Profile;
 use super::{Fault, LeaderFault, links_between, sites};
 use crate::clusters::cluster::Cluster;
 use crate::harness::front_end::Setting;
@@ -14,7 +16,7 @@ use crate::harness::options::table;
 use crate::harness::period::PlannedFault;
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings, Target};
-use crate::harness::time::Time;
+use crate::harness::time::{self, Time};
 
 /// The milliseconds that a slow link may add to the latency of each packet.
 const SLOW_LINK_DELAYS: Range<u16> = 50..1_000;
@@ -128,9 +130,7 @@ fn aim(faults: &[PlannedFault<Fault>], share: f64, seed: u64) -> Vec<PlannedFaul
     const STEPS: u64 = 1 << 20;
     let mut random = Random::new(seed, "leader");
     let mut all = Vec::new();
-    for group in faults
-        .chunk_by(|one, next| (one.begin, one.fault.kind()) == (next.begin, next.fault.kind()))
-    {
+    for group in faults.chunk_by(PlannedFault::is_with) {
         let is_aimed = (random.below(STEPS) as f64) < share * STEPS as f64;
         let end = group.iter().find_map(|planned| planned.end);
         if is_aimed
@@ -147,6 +147,26 @@ fn aim(faults: &[PlannedFault<Fault>], share: f64, seed: u64) -> Vec<PlannedFaul
 
 /// The faults of a seed, in the order in which they begin.
 pub fn draw(
+    cluster: &Cluster,
+    settings: &Settings,
+    seed: u64,
+    duration: Time,
+) -> Vec<PlannedFault<Fault>> {
+    let profile = Profile::of(cluster, settings, seed);
+    let narrowed = profile.narrow(settings);
+    let mut faults = draw_independent(cluster, &narrowed, seed, duration);
+    let Some(shape) = profile.shape(settings, duration) else { return faults };
+    faults.retain(|planned| !planned.fault.kind().is_outage());
+    let interval = time::from_seconds(settings.nemesis_interval);
+    let mut outages = draw_independent(cluster, &narrowed, seed, episodes::SUPPLY * interval);
+    outages.retain(|planned| planned.fault.kind().is_outage());
+    faults.extend(episodes::arrange(cluster, &shape, &outages, seed, duration));
+    faults.compact_sort_by_key(|planned| planned.begin);
+    faults
+}
+
+/// Draws faults of each kind that come and go independently of the other kinds.
+fn draw_independent(
     cluster: &Cluster,
     settings: &Settings,
     seed: u64,

@@ -1,12 +1,13 @@
 //! The coverage runs, which find the preemption points of a cluster's programs.
 //!
-//! These runs have no faults and no verdict. They are the same for all seeds of a test, so each
-//! seed can be repeated without the others. A cluster with a load needs one run, in which each few
-//! calls have another schedule. A run without a load has only one schedule. Such a cluster is
-//! covered in [`stages`].
+//! These runs have no verdict. They are the same for all seeds of a test, so each seed can be
+//! repeated without the others. A cluster with a load has one run without faults, in which each few
+//! calls have another schedule. If it has outages, a second stage adds a run with faults, which
+//! finds the code of elections and catch-ups. A run without a load has only one schedule. Such a
+//! cluster is covered in more [`stages`].
 
 use seedbed_supervisor::local::Coverage;
-use seedbed_support::small::by_insertion;
+use seedbed_support::small::{SmallMap, by_insertion};
 
 use super::{Phase, Progress, Simulation, Test, with_simulation};
 use crate::clusters::TestKind;
@@ -14,9 +15,11 @@ use crate::clusters::host::Commands;
 use crate::clusters::plan::Plan;
 use crate::harness::aim::Aims;
 use crate::harness::outside::Outside;
+use crate::harness::period::{Period, PlannedFault};
 use crate::harness::preemptions::{ROUND_CALLS, begin_round};
 use crate::harness::settings::Settings;
 use crate::harness::stages::{self, Covered, Covering, Runs, STOPS_MAX};
+use crate::harness::time;
 use crate::harness::verdict::{Stop, WITHIN_LIMITS};
 
 /// The most calls that the coverage run makes before it records instructions. What only these calls
@@ -26,13 +29,29 @@ const WARM_UP_CALLS: usize = 8;
 const CALLS_MAX: usize = 40;
 /// The most steps that the nodes take in a coverage run after its warm-up.
 const WORK_MAX: u64 = 2_000;
+/// The same for the coverage run with faults.
+const WORK_WITH_FAULTS_MAX: u64 = 10_000;
+/// One in so many seeds draws from the coverage with faults. The others keep their preemptions for
+/// the code that serves calls, which runs far more often.
+const WITH_FAULTS_ONE_IN: u64 = 8;
 
 impl Test {
     /// The number of the stage from which `seed` draws its preemptions.
     pub(in crate::clusters) fn stage_of(&self, seed: u64) -> usize {
         match self.kind() {
+            TestKind::Ordinary if seed.is_multiple_of(WITH_FAULTS_ONE_IN) && seed > 0 => {
+                self.last_stage()
+            }
             TestKind::Ordinary => 0,
             TestKind::OneRoundOfServers | TestKind::OneRoundOfClients => stages::of_seed(seed),
+        }
+    }
+
+    /// The number of the stage that has most preemption points.
+    pub(in crate::clusters) fn last_stage(&self) -> usize {
+        match self.kind() {
+            TestKind::Ordinary => self.settings.nemesis.iter().any(|it| it.is_outage()).into(),
+            TestKind::OneRoundOfServers | TestKind::OneRoundOfClients => stages::STAGES - 1,
         }
     }
 
@@ -61,6 +80,20 @@ impl Test {
         plan
     }
 
+    /// The plan of the coverage run with faults. It has the first occurrence of each kind, and
+    /// calls for one more fault interval.
+    fn plan_of_coverage_with_faults(&self) -> Plan {
+        let mut plan = Plan::of_seed(&self.cluster, self.workload.as_ref(), &self.settings, 0);
+        let mut first_begins = SmallMap::new();
+        plan.faults
+            .retain(|it| *first_begins.entry(it.fault.kind()).or_insert(it.begin) == it.begin);
+        plan.aims = Aims::default();
+        let last = plan.faults.iter().flat_map(PlannedFault::times).max().unwrap_or(0);
+        let end = last + time::from_seconds(self.settings.nemesis_interval);
+        plan.remove_time(&Period::rest(end, plan.duration));
+        plan
+    }
+
     /// Gives the `plan` of a coverage run its preemptions, at the points of the `earlier` stage.
     fn preempt_for_coverage(&self, plan: &mut Plan, earlier: &Covered<Plan>) {
         plan.add_preemptions(&self.cluster, &earlier.points);
@@ -81,8 +114,12 @@ impl Test {
         seed: u64,
     ) -> Result<bool, String> {
         let mut plan = self.plan_of_coverage(seed);
-        if let Some(earlier) = covering.earlier {
-            self.preempt_for_coverage(&mut plan, earlier);
+        match covering.earlier {
+            Some(_) if self.kind() == TestKind::Ordinary => {
+                plan = self.plan_of_coverage_with_faults();
+            }
+            Some(earlier) => self.preempt_for_coverage(&mut plan, earlier),
+            None => {}
         }
         plan.busy_loops.clone_from(&covering.busy_loops);
         let so_far = &covering.coverage;
@@ -125,6 +162,11 @@ impl Simulation<'_> {
         self.run_while(&|it| {
             it.phase == Phase::Startup || it.phase == Phase::Load && it.made.len() <= warm_up
         })?;
+        if !self.plan.faults.is_empty() {
+            let work_max = self.work + WORK_WITH_FAULTS_MAX;
+            self.coverage.values_mut().for_each(Coverage::begin);
+            return self.run_while(&|it| it.phase == Phase::Load && it.work < work_max);
+        }
         let work_max = self.work + WORK_MAX;
         if self.plan.calls.is_empty() {
             self.coverage.values_mut().for_each(Coverage::begin);

@@ -38,7 +38,9 @@ impl Simulation<'_> {
         }
         let Some(node) = leader else { return Ok(()) };
         let Some(fault) = fault.at(node, self.cluster) else { return Ok(()) };
-        self.record(Event::Leader { node });
+        if !fault.is_hold() {
+            self.record(Event::Leader { node });
+        }
         self.begin_fault(index, fault)
     }
 
@@ -63,6 +65,7 @@ impl Simulation<'_> {
         self.record(Event::FaultBegins(fault.clone()));
         match fault {
             Fault::Reset(links) => self.reset_connections(&links, &|_| true),
+            Fault::Hold { .. } => self.begin_hold(index, fault),
             Fault::Crash(node) => self.kill(node),
             Fault::Stop(node) => self.send_signal(node, "SIGTERM"),
             Fault::PowerLoss(node) => self.lose_power(node)?,
@@ -140,6 +143,7 @@ impl Simulation<'_> {
                 self.machines[node].has_outlived_disk_error = true;
             }
             Fault::DiskErrorWithoutRestart(node) => self.end_disk_error(node)?,
+            Fault::Hold { .. } => self.end_hold(index),
             Fault::Pause(node) => self.wake_by(node, self.now),
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
             Fault::Command { index, node } => {

@@ -94,7 +94,7 @@ impl<'a> Links<'a> {
         let new = || State { random: random(), last_segment: 0, last_data: None };
         let State { random, last_segment, last_data } = self.states.entry(link).or_insert_with(new);
         let present = || {
-            let all = faults.iter().map(|(_, fault)| fault);
+            let all = faults.iter().map(|(_, fault)| fault).filter(|fault| !fault.is_hold());
             all.filter(|fault| fault.links().is_some_and(|links| links.contains(&link)))
         };
         let mut arrival =
@@ -185,8 +185,8 @@ impl Simulation<'_> {
             .iter()
             .rev()
             .filter(|it| !self.run.scripted.contains(&it.timestamp.position));
-        let begin =
-            events.find(|it| matches!(&it.event, Event::FaultBegins(it) if it.kind() == kind));
+        let is_of_kind = |fault: &Fault| fault.kind() == kind && !fault.is_hold();
+        let begin = events.find(|it| matches!(&it.event, Event::FaultBegins(it) if is_of_kind(it)));
         self.run.hits.extend(begin.map(|begin| begin.timestamp.position));
     }
 
@@ -212,7 +212,15 @@ impl Simulation<'_> {
     }
 
     /// Schedules the arrivals of a packet, which is the rest of a segment if `is_rest`.
-    fn transmit(&mut self, link @ [_, node]: Link, time: Time, (packet, is_rest): (&Packet, bool)) {
+    pub(super) fn transmit(
+        &mut self,
+        link @ [_, node]: Link,
+        time: Time,
+        (packet, is_rest): (&Packet, bool),
+    ) {
+        if self.try_hold(link, packet) {
+            return self.capture(link, packet, Fate::IsHeld);
+        }
         let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
         let fate = match arrivals.first() {
             Some(arrival) if self.machines[node].interface.is_some() => Fate::Arrives(*arrival),

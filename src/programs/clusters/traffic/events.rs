@@ -138,7 +138,7 @@ impl Connection {
                 kinds.extend(own.note_delivery(0, sent.fate));
                 own.has_begun = true;
             }
-            Segment::Reset if !is_lost => {
+            Segment::Reset if !is_lost && sent.fate != Fate::IsHeld => {
                 self.is_reset = true;
                 kinds.push(match sent.fate {
                     Fate::IsForged => Kind::IsReset,
@@ -202,7 +202,9 @@ impl Capture {
                     }
                     events.push(event(Some(connection.number), kind));
                 }
-            } else if let Some(line) = first_line(packet.data()) {
+            } else if fate != Fate::IsHeld
+                && let Some(line) = first_line(packet.data())
+            {
                 events.push(event(None, Kind::Sends { line, is_lost: fate == Fate::IsLost }));
             }
         }

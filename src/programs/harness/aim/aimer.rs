@@ -135,9 +135,12 @@ impl State {
     }
 
     fn take_drawn(&mut self, node: usize, key: &CrashPoint) -> Option<Choice> {
-        let is_possible = |kind: &Nemesis| {
-            self.scope.settings.nemesis.contains(kind) && self.deadline(*kind, &key.call).is_some()
+        let allowed = match key.stage {
+            Stage::FirstBoot => &self.scope.settings.nemesis,
+            Stage::Running | Stage::Recovery => &self.scope.later_kinds,
         };
+        let is_possible =
+            |kind: &Nemesis| allowed.contains(kind) && self.deadline(*kind, &key.call).is_some();
         let kinds = Vec::from_iter(super::KINDS.into_iter().filter(is_possible));
         let visit = Visit {
             node,

@@ -148,7 +148,7 @@ impl Draw {
         let mut random = Random::new(scope.seed, "points");
         let booting = scope.nodes.get(random.index(scope.nodes.len()));
         let boot = || Start { counted: 0, target: Some(target_in_boot(scope.seed)) };
-        let kinds = scope.settings.nemesis.iter().filter(|kind| super::KINDS.contains(kind));
+        let kinds = scope.later_kinds.iter().filter(|kind| super::KINDS.contains(kind));
         // The random faults of one kind come once in two intervals.
         let usual = kinds.count() as u64 * duration
             / (2 * time::from_seconds(scope.settings.nemesis_interval));

@@ -11,6 +11,8 @@ use crate::harness::time::Time;
 pub struct Scope {
     pub settings: Settings,
     pub seed: u64,
+    /// The kinds of fault that may be aimed after the first boot, in which all of the settings may.
+    pub later_kinds: Vec<Nemesis>,
     /// The nodes that aimed faults may hit.
     pub nodes: Vec<usize>,
     pub spared: Vec<Pattern>,
