@@ -176,6 +176,6 @@ pub use node::Node;
 pub use program::Program;
 pub use reply::{Reply, Step};
 pub use report::Report;
-pub use script::Script;
+pub use script::{Script, Seen, Wait};
 pub use tasks::{CustomFault, Leader};
 pub use verdict::Verdict;

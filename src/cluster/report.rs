@@ -56,6 +56,14 @@ impl Report {
         }
     }
 
+    /// The number of runs in which the script has [noted](crate::Script::note_outcome) the outcome
+    /// with this `name`. It is 0 in the nodes of a later cluster, so read it after the test's last
+    /// `simulate`.
+    pub fn runs_with_outcome(&self, name: &str) -> u64 {
+        let Some((_, _, outcome)) = self.result.as_deref() else { return 0 };
+        outcome.summary.totals.statistics.outcomes.get(name).copied().unwrap_or(0)
+    }
+
     /// Asserts that no run violates a property, and that the runs have tested enough.
     ///
     /// # Panics

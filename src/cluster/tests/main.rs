@@ -15,6 +15,8 @@ mod replicated;
 mod retries;
 mod schedules;
 mod scripts;
+mod sentinel;
 mod service;
 mod single;
 mod stacks;
+mod waits;

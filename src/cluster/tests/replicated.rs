@@ -151,12 +151,12 @@ fn the_servers_agree_on_a_write_that_a_crash_interrupts() {
     store(true)
         .script(async |script| {
             elect("a").await;
-            script.pause("b");
+            script.hold("a", "b");
+            let copy = script.wait_for_data("a", "b", "store", Duration::from_secs(1));
             let write = tokio::spawn(ask("a", "set 1"));
-            sleep(Duration::from_millis(200)).await;
-            assert!(!write.is_finished(), "the write does not wait for b");
+            copy.await.expect("the leader sends no copy");
             script.crash("a");
-            script.resume("b");
+            script.release("a", "b");
             assert!(write.await.unwrap().is_none(), "the crash has missed the write");
             assert_eq!(elect("b").await, elect("c").await);
         })

@@ -1,10 +1,11 @@
 //! What a node that runs a closure of `seedbed-cluster` writes to its standard output, besides the
-//! answers of a client.
+//! answers of a client, and what a script reads from its standard input.
 //!
 //! Such a node is a test program, and libtest prints before the closure begins. So the lines before
 //! [`Report::Start`] are dropped. From then on, the closure's own output goes to standard error.
 
 use std::fmt::{self, Display};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -30,6 +31,30 @@ pub enum Report {
     Script(Action),
 }
 
+/// A line of JSON to the script.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Notice {
+    /// The script's latest action has taken effect.
+    Done,
+    /// The wait with this `id` has seen an event of `node`: a line, a value, or bytes.
+    Seen { id: u64, node: String, value: Value },
+    /// The time of the wait with this `id` is over.
+    Timeout { id: u64 },
+}
+
+/// The events that a script waits for.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Awaited {
+    /// The first line with this text in a log.
+    Line(String),
+    /// Each published value, from the present ones on.
+    Values,
+    /// The first packet to the node `to` whose data has these `bytes`.
+    Data { to: String, bytes: Vec<u8> },
+}
+
 /// What a script does to the nodes with the given names.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -37,6 +62,20 @@ pub enum Action {
     Partition([Vec<String>; 2]),
     /// The script's partitions end.
     Heal,
+    /// The script's partition with these sides ends.
+    HealPartition([Vec<String>; 2]),
+    /// The data from the first node to the second is held.
+    Hold([String; 2]),
+    Release([String; 2]),
+    /// The wait with this `id` begins, for the `awaited` events of these `nodes`.
+    Wait {
+        id: u64,
+        nodes: Vec<String>,
+        awaited: Awaited,
+        timeout: Duration,
+    },
+    /// The run has the outcome with this name.
+    Outcome(String),
     Crash(String),
     Stop(String),
     /// The script's crash or stop of this node ends.

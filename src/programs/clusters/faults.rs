@@ -77,6 +77,9 @@ pub enum Fault {
     DiskErrorWithoutRestart(usize),
     /// A server gets SIGTERM, and stays down until the fault ends. Only a script has such a fault.
     Stop(usize),
+    /// The given links deliver no data until the fault ends, but connections can be made. Only a
+    /// script has such a fault.
+    HoldData(BTreeSet<Link>),
 }
 
 /// A fault whose target is yet to be found.
@@ -196,7 +199,7 @@ impl Fault {
             Fault::Loss(_) => Nemesis::Loss,
             Fault::Duplication(_) => Nemesis::Duplication,
             Fault::Reset(_) => Nemesis::Reset,
-            Fault::SlowLink { .. } => Nemesis::SlowLink,
+            Fault::SlowLink { .. } | Fault::HoldData(_) => Nemesis::SlowLink,
             Fault::Hold { kind, .. } | Fault::AtLeader(LeaderFault::Hold { kind, .. }) => *kind,
             Fault::Pause(_) | Fault::AtLeader(LeaderFault::Pause) => Nemesis::Pause,
             Fault::Crash(_) | Fault::AtLeader(LeaderFault::Crash) => Nemesis::Crash,
@@ -211,7 +214,10 @@ impl Fault {
     }
 
     pub fn is_hold(&self) -> bool {
-        matches!(self, Fault::Hold { .. } | Fault::AtLeader(LeaderFault::Hold { .. }))
+        matches!(
+            self,
+            Fault::Hold { .. } | Fault::HoldData(_) | Fault::AtLeader(LeaderFault::Hold { .. })
+        )
     }
 
     pub fn links(&self) -> Option<&BTreeSet<Link>> {
@@ -220,6 +226,7 @@ impl Fault {
             | Fault::Loss(links)
             | Fault::Duplication(links)
             | Fault::Reset(links)
+            | Fault::HoldData(links)
             | Fault::SlowLink { links, .. }
             | Fault::Hold { links, .. } => Some(links),
             _ => None,
@@ -252,7 +259,7 @@ impl Fault {
             Fault::SlowLink { ref links, milliseconds } => {
                 format!("packets take {milliseconds} ms more: {}", listed(links, cluster))
             }
-            Fault::Hold { ref links, .. } => {
+            Fault::Hold { ref links, .. } | Fault::HoldData(ref links) => {
                 format!("messages are held: {}", listed(links, cluster))
             }
             Fault::Pause(node) => format!("{} pauses", cluster.name_of(node)),
@@ -306,7 +313,7 @@ impl Fault {
             Fault::Duplication(_) => "the duplication of packets ends".to_owned(),
             Fault::Reset(_) => "the resets of connections end".to_owned(),
             Fault::SlowLink { .. } => "the links are fast again".to_owned(),
-            Fault::Hold { ref links, .. } => {
+            Fault::Hold { ref links, .. } | Fault::HoldData(ref links) => {
                 format!("the held messages are released: {}", listed(links, cluster))
             }
             Fault::Pause(node) => format!("{} resumes", cluster.name_of(node)),

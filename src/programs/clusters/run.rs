@@ -186,6 +186,9 @@ pub struct Run {
     /// The positions at which the faults of the script begin.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub scripted: BTreeSet<u64>,
+    /// The names of the outcomes that the script has noted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub outcomes: BTreeSet<String>,
     /// For a script without clients, the time of its last answered request or of the last value
     /// for an invariant, or else 0. The script's return shows nothing about later faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -28,6 +28,7 @@ mod recovery;
 mod script;
 mod stacks;
 mod tasks;
+mod waits;
 
 pub use control_runs::execute;
 pub use core_file::write_core;
@@ -69,6 +70,7 @@ use pending::Pending;
 use published::Published;
 use recovery::Recovery;
 use tasks::Undos;
+use waits::Wait;
 
 /// The time after which a run looks again whether what it waits for has ended.
 const POLL_INTERVAL: Time = 100 * MILLISECOND;
@@ -111,6 +113,8 @@ struct Simulation<'a> {
     aimer: Aimer,
     /// The present faults of the script, each with its index.
     scripted: Vec<(usize, Fault)>,
+    /// The waits of the script that have not ended.
+    waits: Vec<Wait>,
     published: Published,
     /// The index of the next fault that is aimed at a point, or that the script begins.
     next_unplanned_index: usize,
@@ -197,6 +201,7 @@ impl<'a> Simulation<'a> {
             }),
             next_unplanned_index: plan.faults.len(),
             scripted: Vec::new(),
+            waits: Vec::new(),
             published: Published::default(),
             end_of_boot: None,
             undos: Undos::default(),
@@ -274,6 +279,7 @@ impl<'a> Simulation<'a> {
             Pending::FaultEnds { index } => self.end_fault(index)?,
             Pending::Script { action, requested } => self.take_action(action, requested)?,
             Pending::ScriptTimeout { node } => self.check_script(node)?,
+            Pending::WaitTimeout { id } => self.time_out_wait(id),
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
             Pending::UndoRetry { task } => self.retry_undo(task)?,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::AddAssign;
 
 use seedbed_support::digest::digest_of;
+use seedbed_support::small::by_insertion;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -193,6 +194,9 @@ pub struct Statistics {
     /// The number of faults that the script has begun.
     #[serde(default)]
     pub scripted: u64,
+    /// For each outcome that the script has noted, the number of runs with it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub outcomes: BTreeMap<String, u64>,
     /// The number of faults for which the leader was found.
     #[serde(default)]
     pub aimed: u64,
@@ -245,6 +249,9 @@ impl AddAssign for Statistics {
         self.longest_fault = self.longest_fault.max(next.longest_fault);
         self.longest_faults.add(next.longest_faults);
         add(&mut self.scripted, next.scripted);
+        for (name, runs) in next.outcomes {
+            add(self.outcomes.entry(name).or_default(), runs);
+        }
         for (incident, by_node) in next.incidents.0 {
             let sums = self.incidents.0.entry(incident).or_default();
             for (name, more) in by_node {
@@ -292,6 +299,7 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
         incidents: Incidents::of_run(test, trace),
         aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
         scripted: run.scripted.len() as u64,
+        outcomes: by_insertion(run.outcomes.iter().map(|name| (name.clone(), 1))),
         runs_with_recovery: 1,
         runs_with_latest_rules: 1,
         runs_with_all_servers: (run.down.is_empty() && run.looping.is_empty()).into(),

@@ -183,6 +183,9 @@ pub fn statistics(summary: &Summary) -> Vec<String> {
     if !faults.is_empty() {
         lines.push(format!("faults: {}", faults.join(", ")));
     }
+    for (name, runs) in &totals.statistics.outcomes {
+        lines.push(format!("the script notes {name:?} in {}", counted(*runs, "run")));
+    }
     if let longest @ 1.. = totals.statistics.longest_fault {
         let are_all_back = totals.statistics.runs_with_all_servers == totals.runs();
         let servers = if are_all_back { ", and every server comes back" } else { "" };

@@ -121,7 +121,7 @@ impl Timeline<'_> {
             Fault::PowerLoss(_) => ("down", 1.0),
             Fault::Loss(_) | Fault::ClockSkew { .. } | Fault::ClockJump { .. } => ("other", 1.0),
             Fault::Reset(_) => ("other", 0.0),
-            Fault::SlowLink { .. } | Fault::Hold { .. } => ("pause", 1.0),
+            Fault::SlowLink { .. } | Fault::Hold { .. } | Fault::HoldData(_) => ("pause", 1.0),
             Fault::Pause(_) => ("pause", 2.0),
             Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
             Fault::Command { .. } | Fault::Stop(_) => ("pause", 0.0),

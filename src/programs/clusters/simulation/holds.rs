@@ -1,6 +1,6 @@
 //! The packets that a fault holds, and releases when it ends.
 
-use seedbed_supervisor::network::{Packet, Payload};
+use seedbed_supervisor::network::{Packet, Payload, Segment};
 
 use super::Simulation;
 use crate::clusters::faults::Fault;
@@ -9,7 +9,7 @@ use crate::clusters::targets::Link;
 use crate::harness::settings::Nemesis;
 use crate::harness::time::NANOSECONDS;
 
-/// A present [`Fault::Hold`].
+/// A present [`Fault::Hold`] or [`Fault::HoldData`].
 pub struct Hold {
     /// The index of the fault.
     index: usize,
@@ -21,11 +21,17 @@ pub struct Hold {
 
 impl Hold {
     fn takes(&self, link: Link, packet: &Packet) -> bool {
-        let is_of_its_flows = match packet.payload {
-            Payload::Tcp { epoch, .. } => epoch < self.begin.time * NANOSECONDS,
+        let is_held = match (&self.fault, &packet.payload) {
+            (Fault::HoldData(_), Payload::Tcp { segment, .. }) => match segment {
+                Segment::Data { bytes, fin, .. } => *fin || !bytes.is_empty(),
+                // A reset would discard the data that it overtakes.
+                Segment::Reset => true,
+                _ => false,
+            },
+            (_, Payload::Tcp { epoch, .. }) => *epoch < self.begin.time * NANOSECONDS,
             _ => self.fault.kind() == Nemesis::SlowLink,
         };
-        is_of_its_flows && self.fault.links().is_some_and(|links| links.contains(&link))
+        is_held && self.fault.links().is_some_and(|links| links.contains(&link))
     }
 }
 

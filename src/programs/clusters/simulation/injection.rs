@@ -65,7 +65,7 @@ impl Simulation<'_> {
         self.record(Event::FaultBegins(fault.clone()));
         match fault {
             Fault::Reset(links) => self.reset_connections(&links, &|_| true),
-            Fault::Hold { .. } => self.begin_hold(index, fault),
+            Fault::Hold { .. } | Fault::HoldData(_) => self.begin_hold(index, fault),
             Fault::Crash(node) => self.kill(node),
             Fault::Stop(node) => self.send_signal(node, "SIGTERM"),
             Fault::PowerLoss(node) => self.lose_power(node)?,
@@ -143,7 +143,7 @@ impl Simulation<'_> {
                 self.machines[node].has_outlived_disk_error = true;
             }
             Fault::DiskErrorWithoutRestart(node) => self.end_disk_error(node)?,
-            Fault::Hold { .. } => self.end_hold(index),
+            Fault::Hold { .. } | Fault::HoldData(_) => self.end_hold(index),
             Fault::Pause(node) => self.wake_by(node, self.now),
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
             Fault::Command { index, node } => {

@@ -166,6 +166,7 @@ impl Simulation<'_> {
         (time, &packet).hash(&mut self.digest);
         let Some(to) = self.cluster.node_at(packet.to.ip()) else { return };
         self.contacts.note([from, to], !packet.data().is_empty(), time);
+        self.show_data_to_waits([from, to], &packet);
         let rest = self.links.cut(&mut packet);
         self.transmit([from, to], time, (&packet, false));
         rest.inspect(|rest| self.transmit([from, to], time, (rest, true)));

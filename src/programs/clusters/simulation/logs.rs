@@ -72,6 +72,7 @@ impl Simulation<'_> {
         {
             self.logged_leader = Some(node);
         }
+        self.show_line_to_waits(node, line);
         self.recorded_bytes += line.len() + size_of::<LogLine>();
         let text = shortened(line, LINE_MAX);
         let after = Some(self.positions);

@@ -59,6 +59,10 @@ pub enum Pending {
     ScriptTimeout {
         node: usize,
     },
+    /// The time of the script's wait with this `id` is over.
+    WaitTimeout {
+        id: u64,
+    },
     /// A client goes on with its backlog.
     Continue {
         client: usize,

@@ -24,6 +24,10 @@ pub struct Published {
 }
 
 impl Published {
+    pub fn latest(&self, node: usize) -> Option<&Value> {
+        self.values.get(&node)
+    }
+
     /// Drops the value of a node whose process has ended.
     pub fn remove(&mut self, node: usize) {
         self.has_changed |= self.values.remove(&node).is_some();
@@ -45,6 +49,7 @@ impl Simulation<'_> {
                     _ => *history = Value::Array(vec![value.clone()]),
                 }
             }
+            self.show_value_to_waits(node, &value);
             self.record(Event::Publishes { node, value });
         }
         self.check_invariants()

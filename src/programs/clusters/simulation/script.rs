@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use seedbed_supervisor::network::Packet;
+use seedbed_support::small::by_insertion;
 use serde_json::json;
 
 use super::backoff::BACKOFF_MAX;
 use super::life::Transition;
 use super::{POLL_INTERVAL, Pending, Progress, Simulation, Stop};
-use crate::clusters::closures::Action;
+use crate::clusters::closures::{Action, Notice};
 use crate::clusters::faults::Fault;
 use crate::clusters::run::Event;
 use crate::clusters::targets::{self, Link};
@@ -73,7 +74,6 @@ impl Simulation<'_> {
     /// script has stopped has exited, so that the next request can't reach the old process.
     /// The server gets as long for that as it has for a start, and is then killed.
     pub(super) fn take_action(&mut self, action: Action, requested: Time) -> Progress {
-        let Some(script) = self.cluster.script() else { return Ok(()) };
         if !self.is_script_running() {
             return Ok(());
         }
@@ -91,8 +91,7 @@ impl Simulation<'_> {
             self.act(&Action::Crash(name.clone()))?;
         }
         self.act(&action)?;
-        self.machines[script].life.process_mut().into_iter().for_each(|it| it.queue("done"));
-        self.wake_by(script, self.now + ACTION_TIME);
+        self.notify_script(&Notice::Done, self.now + ACTION_TIME);
         Ok(())
     }
 
@@ -111,6 +110,23 @@ impl Simulation<'_> {
                 _ => return Err(refusal(format!("only a server can be stopped, and not {name}"))),
             },
             Action::Heal => return self.end_scripted(&|it| matches!(it, Fault::Partition(_))),
+            Action::HealPartition(sides) => {
+                let partition = Fault::Partition(self.links_between(sides)?);
+                let [one, other] = sides.each_ref().map(|names| names.join(" "));
+                return self.end_only(partition, &format!("no partition `{one} | {other}`"));
+            }
+            Action::Hold(names) => Fault::HoldData(by_insertion([self.link_named(names)?])),
+            Action::Release(names @ [from, to]) => {
+                let hold = Fault::HoldData(by_insertion([self.link_named(names)?]));
+                return self.end_only(hold, &format!("no hold from {from} to {to}"));
+            }
+            Action::Wait { id, nodes, awaited, timeout } => {
+                return self.begin_wait(*id, nodes, awaited, *timeout);
+            }
+            Action::Outcome(name) => {
+                self.run.outcomes.insert(name.clone());
+                return Ok(());
+            }
             Action::Start(name) => {
                 let node = self.target_named(name)?;
                 let outages = [Fault::Crash(node), Fault::Stop(node)];
@@ -143,9 +159,16 @@ impl Simulation<'_> {
         self.scripted.iter().any(|(_, present)| faults.contains(present))
     }
 
-    fn node_named(&self, name: &str) -> Result<usize, Stop> {
+    pub(super) fn node_named(&self, name: &str) -> Result<usize, Stop> {
         let names = (0..self.cluster.clients().end).map(|node| self.cluster.name_of(node));
         targets::index_of(name, &Vec::from_iter(names)).map_err(refusal)
+    }
+
+    pub(super) fn link_named(&self, [from, to]: &[String; 2]) -> Result<Link, Stop> {
+        if from == to {
+            return Err(refusal(format!("a link needs two nodes, but both ends are {from}")));
+        }
+        Ok([self.node_named(from)?, self.node_named(to)?])
     }
 
     /// The node with this `name`, whose process the script wants to hit.
@@ -176,6 +199,14 @@ impl Simulation<'_> {
         Ok(links)
     }
 
+    /// Ends this `fault` of the script. Fails if the script has none, which `absence` describes.
+    fn end_only(&mut self, fault: Fault, absence: &str) -> Progress {
+        if !self.has_scripted(std::slice::from_ref(&fault)) {
+            return Err(refusal(format!("it has {absence} that it could end")));
+        }
+        self.end_scripted(&|it| *it == fault)
+    }
+
     /// Ends those faults of the script for which `ends` holds.
     fn end_scripted(&mut self, ends: &dyn Fn(&Fault) -> bool) -> Progress {
         let ended = Vec::from_iter(self.scripted.extract_if(.., |(_, fault)| ends(fault)));
@@ -188,6 +219,7 @@ impl Simulation<'_> {
         self.machines[node].life.change(Transition::Leave);
         self.recovery.postpone_to(self.now);
         self.record(Event::ScriptEnds);
+        self.waits.clear();
         self.end_scripted(&|_| true)?;
         if self.cluster.has_only_script() {
             self.invoke(node, 1, json!({ "f": "script", "final": true }));
@@ -200,6 +232,6 @@ impl Simulation<'_> {
     }
 }
 
-fn refusal(reason: String) -> Stop {
+pub(super) fn refusal(reason: String) -> Stop {
     Stop::Unusable(format!("`script`: {reason}"))
 }
