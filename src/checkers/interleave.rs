@@ -275,7 +275,9 @@ impl<'a, 'b> Search<'a, 'b> {
             Some(at) => self.pending[at].call,
         };
         let known = self.history.calls[call as usize];
-        let (after, ret) = self.history.machine.step(state, known.op);
+        let machine = &mut self.history.machine;
+        let op = if program.is_some() { machine.with_any_response(known.op) } else { known.op };
+        let (after, ret) = machine.step(state, op);
         match program {
             None if known.ret != NONE && known.ret != ret => return false,
             None => self.now()[1 + choice] += 1,

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::io::BufRead;
 use std::path::Path;
 
-use seedbed_histories::object::{ANYONE, AbstractOp, Object};
+use seedbed_histories::object::{ANYONE, AbstractOp, Object, advance};
 use seedbed_support::sorting::SortByInteger;
 
 use super::edn::{Form, emit_str};
@@ -302,7 +302,7 @@ pub type Answered<O> = (<O as Object>::Op, Option<<O as Object>::Ret>);
 /// The calls that lead to an initial state, if it is one of this object.
 #[doc(hidden)]
 pub fn first_calls<O: Import>(object: &O, state: &Form) -> Option<Vec<Answered<O>>> {
-    let mut now = object.init();
+    let mut states = vec![object.init()];
     let call = |(EncodedCall { function, key, value, .. }, returned)| {
         let (process, kind, labels) =
             (Process::Client(ANYONE - 1), Kind::Invoke, Labels::default());
@@ -311,8 +311,8 @@ pub fn first_calls<O: Import>(object: &O, state: &Form) -> Option<Vec<Answered<O
         let event = Event { kind: Kind::Ok, value: returned, ..event };
         let ret = O::ret(&op, &event, NilReads::Value).ok()?;
         ret.iter().for_each(|ret| O::complete(&mut op, ret));
-        let possible = object.apply(&mut now, &op);
-        ret.as_ref().is_none_or(|ret| *ret == possible).then_some((op, ret))
+        advance(object, &mut states, &op, ret.as_ref());
+        (!states.is_empty()).then_some((op, ret))
     };
     O::leading_to(state)?.into_iter().map(call).collect()
 }

@@ -189,7 +189,7 @@ struct Planned {
 }
 
 impl Planned {
-    fn of(known: &PreparedCall, constraint: Constraint) -> Planned {
+    fn of(known: &PreparedCall, constraint: Constraint, machine: &Machine<'_>) -> Planned {
         let PreparedCall { op, ret, part, silent, reads, returned, .. } = *known;
         let (slot, before) = (NONE, NONE);
         let (open, spare) = match constraint {
@@ -197,9 +197,11 @@ impl Planned {
             Constraint::Spare => (returned.is_none(), true),
             Constraint::Free | Constraint::Out => (true, true),
         };
-        match open {
-            false => Planned { op, ret, part, slot, silent, open, spare, before },
-            true => Planned { op, ret: NONE, part, slot, silent: reads, open, spare, before },
+        let planned = Planned { op, ret, part, slot, silent, open, spare, before };
+        if open {
+            Planned { op: machine.with_any_response(op), ret: NONE, silent: reads, ..planned }
+        } else {
+            planned
         }
     }
 }
@@ -220,8 +222,9 @@ struct Plan {
 impl Plan {
     fn new(history: &PreparedHistory<'_>, constraints: &[Constraint]) -> Plan {
         let calls = history.calls.iter().zip(constraints);
-        let calls: Vec<Planned> =
-            calls.map(|(known, constraint)| Planned::of(known, *constraint)).collect();
+        let calls: Vec<Planned> = calls
+            .map(|(known, constraint)| Planned::of(known, *constraint, &history.machine))
+            .collect();
         let is_event = |event: &&Event| {
             let call = &calls[event.call as usize];
             // A call that need not happen and changes nothing explains nothing.

@@ -147,6 +147,11 @@ impl<'a> Machine<'a> {
         known.copied().unwrap_or_else(|| self.find_out(state, op, place))
     }
 
+    /// The operation that stands for `op` if its call may have had any response.
+    pub fn with_any_response(&self, op: u32) -> u32 {
+        self.states.with_any_response(op)
+    }
+
     /// Finds out whether a search of these operations and responses has a goal.
     pub fn aim(&mut self, calls: &mut dyn Iterator<Item = (u32, u32)>) {
         self.aims = self.states.aim(calls);

@@ -74,6 +74,11 @@ impl States for KeyedStates<'_> {
         (self.with_leaf(state, self.height, key, after), ret)
     }
 
+    fn with_any_response(&self, op: u32) -> u32 {
+        let KeyedOp { key, op: own } = self.ops[op as usize];
+        op - own + self.keys[key].1.with_any_response(own)
+    }
+
     fn aim(&mut self, _calls: &mut dyn Iterator<Item = (u32, u32)>) -> bool {
         false
     }

@@ -10,13 +10,14 @@ pub use seedbed_support::interner;
 pub(crate) mod keyed;
 mod keyed_states;
 pub mod numbered;
+mod state_sets;
 
 use std::cmp::Ordering;
 use std::fmt::{self, Display};
 use std::sync::OnceLock;
 
 use seedbed_histories::history::Call;
-use seedbed_histories::object::{Blur, Kind, Object, Shortcut, Visit};
+use seedbed_histories::object::{self, AbstractOp, Blur, Kind, Object, Shortcut, Visit};
 use seedbed_support::interner::Interner;
 
 use self::numbered::{INITIAL, NEVER, NumberedHistory, TimedOp, ranks};
@@ -125,6 +126,17 @@ pub trait States {
     /// The next state and the response; [`NONE`] if no call of the search had that response.
     fn play(&mut self, state: u32, op: u32) -> (u32, u32);
 
+    /// The next states of a nondeterministic operation with the response `ret`, or with any if that
+    /// is [`NONE`]; see [`Object::next_states`].
+    fn next_states(&mut self, _state: u32, _op: u32, _ret: u32) -> Option<Vec<u32>> {
+        None
+    }
+
+    /// The operation that stands for `op` if its call may have had any response.
+    fn with_any_response(&self, op: u32) -> u32 {
+        op
+    }
+
     /// Prepares for a search of these operations and responses; see [`Object::goal`]. Returns
     /// whether there is a goal.
     fn aim(&mut self, calls: &mut dyn Iterator<Item = (u32, u32)>) -> bool;
@@ -149,6 +161,7 @@ pub struct Typed<'a, O: Object> {
     calls: &'a [Call<O::Op, O::Ret>],
     words: Words<O>,
     read: OnceLock<Read<O::Held>>,
+    is_deterministic: OnceLock<bool>,
 }
 
 /// A numbered history and its values.
@@ -174,21 +187,35 @@ impl<'a, O: Object> Typed<'a, O> {
     /// Combines an object with its calls, which are ordered by invocation, and formats them with
     /// `words`.
     pub fn worded(object: &'a O, calls: &'a [Call<O::Op, O::Ret>], words: Words<O>) -> Self {
-        Typed { object, calls, words, read: OnceLock::new() }
+        Typed { object, calls, words, read: OnceLock::new(), is_deterministic: OnceLock::new() }
     }
 
     fn among(&self, places: &[usize]) -> Vec<&'a Call<O::Op, O::Ret>> {
         places.iter().map(|place| &self.calls[*place]).collect()
     }
 
+    /// Whether no call has several outcomes. Otherwise only the general searches apply.
+    fn is_deterministic(&self) -> bool {
+        *self.is_deterministic.get_or_init(|| {
+            let initial = self.object.init();
+            !self.calls.iter().any(|it| object::is_nondeterministic(self.object, &initial, &it.op))
+        })
+    }
+
     fn read(&self) -> Read<O::Held> {
-        let (kind, initial) = (self.object.kind(), self.object.initial());
+        let is_deterministic = self.is_deterministic();
+        let kind = if is_deterministic { self.object.kind() } else { Kind::Other };
+        let initial = self.object.initial();
         let mut history = NumberedHistory::new(kind, self.calls.len());
         let mut values = Interner::new(if kind == Kind::Other { 0 } else { self.calls.len() });
         let first = if initial.is_some() { INITIAL } else { INITIAL + 1 };
         initial.map(|initial| values.id(initial));
         for call in self.calls {
-            let op = self.object.abstract_op(&call.op, call.ret.as_ref());
+            let op = if is_deterministic {
+                self.object.abstract_op(&call.op, call.ret.as_ref())
+            } else {
+                AbstractOp::Other
+            };
             let op = op.map(|value| first + values.id(value));
             let to = call.returned.map_or(NEVER, |returned| returned + 1);
             history.push(TimedOp { op, from: call.invoked + 1, to }, self.object.part(&call.op));
@@ -247,10 +274,16 @@ impl<O: Object> Subject for Typed<'_, O> {
     }
 
     fn unexplained(&self, places: &[usize]) -> Option<usize> {
+        if !self.is_deterministic() {
+            return None;
+        }
         self.object.unexplained(&mut places.iter().map(|place| &self.calls[*place]))
     }
 
     fn shortcut(&self, places: &[usize]) -> Option<Shortcut> {
+        if !self.is_deterministic() {
+            return None;
+        }
         self.object.shortcut(&self.among(places))
     }
 
@@ -263,30 +296,32 @@ impl<O: Object> Subject for Typed<'_, O> {
             let ret = ret.as_ref().map_or(NONE, |ret| rets.id(ret));
             NumberedCall { op: ops.id(op), ret, silent, reads }
         };
-        let roles = places.iter().map(role).collect();
+        let mut roles = Vec::from_iter(places.iter().map(role));
         let mut states = Interner::new(0);
         states.id(self.object.init());
-        (
-            roles,
-            Box::new(TypedStates {
-                object: self.object,
-                ops: ops.values,
-                rets,
-                states,
-                goal: None,
-                blur: self.object.blur(&self.among(places)),
-            }),
-        )
+        let blur = self.object.blur(&self.among(places));
+        let mut states: Box<dyn States> = Box::new(TypedStates {
+            object: self.object,
+            ops: ops.values,
+            rets,
+            states,
+            goal: None,
+            blur,
+        });
+        if !self.is_deterministic() {
+            states = state_sets::determinised(&mut roles, states);
+        }
+        (roles, states)
     }
 
     fn replay(&self) -> Box<dyn FnMut(usize) -> Result<(), String> + '_> {
-        let mut state = self.object.init();
+        let mut states = vec![self.object.init()];
         Box::new(move |place| {
-            let call = &self.calls[place];
-            let ret = self.object.apply(&mut state, &call.op);
-            match call.ret.as_ref().is_some_and(|returned| *returned != ret) {
-                true => Err(format!("answers {:?}, which should be {ret:?}", call.ret)),
-                false => Ok(()),
+            let Call { op, ret, .. } = &self.calls[place];
+            match object::advance(self.object, &mut states, op, ret.as_ref()) {
+                _ if !states.is_empty() => Ok(()),
+                Some(expected) => Err(format!("answers {ret:?}, which should be {expected:?}")),
+                None => Err(format!("answers {ret:?}, which no state allows")),
             }
         })
     }
@@ -304,9 +339,29 @@ struct TypedStates<'a, O: Object> {
 impl<O: Object> States for TypedStates<'_, O> {
     fn play(&mut self, state: u32, op: u32) -> (u32, u32) {
         let mut after = self.states.values[state as usize].clone();
-        let ret = self.object.apply(&mut after, self.ops[op as usize]);
+        let op = self.ops[op as usize];
+        assert!(
+            !object::is_nondeterministic(self.object, &after, op),
+            "`next_states` must give `None` for an operation in all states or in none"
+        );
+        let ret = self.object.apply(&mut after, op);
         self.blur.iter().for_each(|blur| blur(&mut after));
         (self.states.id(after), self.rets.find(&&ret).unwrap_or(NONE))
+    }
+
+    fn next_states(&mut self, state: u32, op: u32, ret: u32) -> Option<Vec<u32>> {
+        let before = &self.states.values[state as usize];
+        let ret = self.rets.values.get(ret as usize).copied();
+        let next = self.object.next_states(before, self.ops[op as usize], ret)?;
+        assert!(
+            ret.is_some() || !next.is_empty(),
+            "without a response, `next_states` needs a state"
+        );
+        let mut ids = Vec::new();
+        for state in next {
+            ids.push(self.states.id(state));
+        }
+        Some(ids)
     }
 
     fn aim(&mut self, calls: &mut dyn Iterator<Item = (u32, u32)>) -> bool {

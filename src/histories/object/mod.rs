@@ -1,4 +1,4 @@
-//! Sequential objects: deterministic state machines with one transition function.
+//! Sequential objects: state machines with one transition function.
 //!
 //! One definition has three uses: as the specification that a history is checked against, as the
 //! state of a server, and as the state machine that consensus replicates. So an object knows
@@ -118,6 +118,40 @@ pub fn events<Op, Ret>(calls: &[&Call<Op, Ret>]) -> Vec<(usize, bool)> {
     events.into_iter().map(|(_, returns, place)| (place, returns)).collect()
 }
 
+/// Whether the object gives `op` several outcomes, by [`Object::next_states`].
+#[doc(hidden)]
+pub fn is_nondeterministic<O: Object>(object: &O, initial: &O::State, op: &O::Op) -> bool {
+    object.next_states(initial, op, None).is_some()
+}
+
+/// Replaces the possible `states` of an object by those that may follow a call. None is left if its
+/// response is illegal. Returns a response that [`Object::apply`] has given in place of `ret`.
+#[doc(hidden)]
+pub fn advance<O: Object>(
+    object: &O,
+    states: &mut Vec<O::State>,
+    op: &O::Op,
+    ret: Option<&O::Ret>,
+) -> Option<O::Ret> {
+    let mut other_response = None;
+    for mut state in std::mem::take(states) {
+        let successors = object.next_states(&state, op, ret).unwrap_or_else(|| {
+            let response = object.apply(&mut state, op);
+            if ret.is_none_or(|ret| *ret == response) {
+                return vec![state];
+            }
+            other_response = Some(response);
+            Vec::new()
+        });
+        for successor in successors {
+            if !states.contains(&successor) {
+                states.push(successor);
+            }
+        }
+    }
+    other_response
+}
+
 /// A sequential object: the specification that a concurrent history is checked against.
 ///
 /// Only [`init`](Object::init), [`apply`](Object::apply) and [`reads`](Object::reads) are required.
@@ -140,6 +174,23 @@ pub trait Object: Clone + Debug + Send + Sync + 'static {
 
     /// Applies an operation: changes the state and returns the response.
     fn apply(&self, state: &mut Self::State, op: &Self::Op) -> Self::Ret;
+
+    /// All states in which a nondeterministic operation may leave the object, if it gives the
+    /// response `ret`. They are none if that response is illegal. Without a `ret`, they are those
+    /// of all responses, and at least one.
+    ///
+    /// The default, `None`, says that [`apply`](Object::apply) has the only outcome. An operation
+    /// must give `None` either in all states or in none. Linearizability and sequential consistency
+    /// obey this method. The other models are not applicable to a history with such an operation.
+    #[doc(alias("nondeterministic", "non-deterministic"))]
+    fn next_states(
+        &self,
+        _state: &Self::State,
+        _op: &Self::Op,
+        _ret: Option<&Self::Ret>,
+    ) -> Option<Vec<Self::State>> {
+        None
+    }
 
     /// Whether the operation is read-only. This may be true only if the operation changes no state.
     #[doc(alias = "read-only")]

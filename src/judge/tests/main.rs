@@ -30,6 +30,7 @@ mod litmus;
 mod longest_orders;
 mod memory;
 mod misses;
+mod nondeterminism;
 mod object;
 mod operations;
 mod oracle;

@@ -2,7 +2,7 @@
 
 use seedbed_engine::world::{Linearizations, ObjectCall, ObjectValue};
 
-use crate::judge::object::Object;
+use crate::judge::object::{Object, is_nondeterministic};
 use crate::protocol::Protocol;
 
 use super::Record;
@@ -33,9 +33,14 @@ pub(super) fn note<P: Protocol, O: Object>(
     });
 }
 
-/// This part is not generic over the protocol.
+/// This part is not generic over the protocol. The monitor has to know each response that a pending
+/// call may get, so a history with a nondeterministic operation has none.
 fn monitor<O: Object>(object: &O, calls: &[ObjectCall]) -> Option<Linearizations> {
-    Linearizations::of(calls, ObjectValue::new(object.init()), &|state, op| {
+    let initial = object.init();
+    if calls.iter().any(|call| is_nondeterministic(object, &initial, call.op.get())) {
+        return None;
+    }
+    Linearizations::of(calls, ObjectValue::new(initial), &|state, op| {
         let mut state = state.get::<O::State>().clone();
         let response = object.apply(&mut state, op.get());
         (ObjectValue::new(state), ObjectValue::new(response))

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 
 use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 use seedbed_histories::history::History;
-use seedbed_histories::object::Object;
+use seedbed_histories::object::{Object, advance};
 
 /// The order that a sequential execution of a history must respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,10 +71,10 @@ impl SecondJudge {
         };
         let calls = history.calls();
         let is_legal = |sequence: &[usize]| {
-            let mut state = object.init();
+            let mut states = vec![object.init()];
             sequence.iter().all(|index| {
-                let response = object.apply(&mut state, &calls[*index].op);
-                calls[*index].ret.as_ref().is_none_or(|recorded| *recorded == response)
+                advance(object, &mut states, &calls[*index].op, calls[*index].ret.as_ref());
+                !states.is_empty()
             })
         };
         let intervals = Vec::from_iter(calls.iter().map(|call| Interval {
