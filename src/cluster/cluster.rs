@@ -12,12 +12,17 @@ use std::ops::Range;
 use std::process::{ExitCode, Termination};
 use std::time::Duration;
 
+#[cfg(feature = "history")]
+use seedbed_programs::clusters::own_object::OwnObject;
+
 use crate::client::{BlockingClient, Object, Steps};
 use crate::definition::Definition;
 use crate::groups::ClientGroup;
 use crate::node::{self, Node};
 #[cfg(feature = "tokio")]
 use crate::node::{Flavor, block_on};
+#[cfg(feature = "history")]
+use crate::objects::{Choices, Own};
 use crate::program::Program;
 use crate::report::Report;
 use crate::simulation::Seeds;
@@ -106,6 +111,27 @@ impl Cluster {
         let operations = O::OPERATIONS.map(|all| all.iter().map(|it| it.to_string()).collect());
         definition.file.operations = definition.file.operations.or(operations);
         Cluster { definition, object: PhantomData }
+    }
+
+    /// Like [`history`](Self::history), for a sequential `object` of your own, which a scenario can
+    /// use too. `generate` draws each operation from its [`Choices`], and must keep no state.
+    ///
+    /// A client gets each operation with the [`Reply`](crate::Reply) for its response. After the
+    /// recovery, each client repeats the last 32 distinct read-only operations of the load, and
+    /// makes one new call.
+    ///
+    /// # Panics
+    /// If the cluster has a client already.
+    #[cfg(feature = "history")]
+    #[doc(alias("reference model", "custom object", "oracle"))]
+    #[track_caller]
+    pub fn history_of<O: seedbed_judge::object::Object>(
+        self,
+        object: O,
+        generate: impl Fn(&mut Choices) -> O::Op + Send + Sync + 'static,
+    ) -> Cluster<Own<O>> {
+        let own_object = Some(OwnObject::new(object, generate));
+        self.with(|it| it.own_object = own_object).history(Own(PhantomData))
     }
 }
 

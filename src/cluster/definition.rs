@@ -7,6 +7,7 @@ use seedbed_libtest::package::Package;
 use seedbed_programs::clusters::cluster::Cluster;
 use seedbed_programs::clusters::file::{BEFORE_LOAD, Command, File, FileSystem, OnExit, UserFault};
 use seedbed_programs::clusters::invariant::Invariant;
+use seedbed_programs::clusters::own_object::OwnObject;
 use seedbed_programs::clusters::template::literal;
 use seedbed_programs::clusters::{Origin, Test, Trace, options};
 use seedbed_programs::harness::front_end::Setting;
@@ -45,6 +46,7 @@ pub(crate) struct Definition {
     pub fault_interval: Option<Duration>,
     pub limits: Limits,
     pub invariants: Vec<Invariant>,
+    pub own_object: Option<OwnObject>,
     /// Whether the calls were chosen by their names, so that a closure might not know them.
     pub has_untyped_calls: bool,
     /// Whether a server may catch a panic, and go on.
@@ -205,6 +207,9 @@ impl Definition {
         let mut test = Test::new(cluster, settings, limits)?;
         test.origin = Some(origin);
         test.invariants = self.invariants.clone();
+        if let Some(object) = &self.own_object {
+            test.set_own_object(object.clone());
+        }
         Ok(test)
     }
 }

@@ -33,6 +33,10 @@
 //!     .assert_holds();
 //! ```
 
+use std::marker::PhantomData;
+
+use seedbed_programs::clusters::cluster::OWN_OBJECT;
+pub use seedbed_programs::clusters::own_object::Choices;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -266,5 +270,19 @@ impl Object for UniqueIds {
 
     fn call(_: &Value) -> Reply<String> {
         Reply::with_result()
+    }
+}
+
+/// A sequential object of your own, for [`Cluster::history_of`](crate::Cluster::history_of). Its
+/// call is an operation, with the [`Reply`] for its response.
+#[derive(Debug)]
+pub struct Own<O>(pub(crate) PhantomData<O>);
+
+impl<O: seedbed_judge::object::Object> Object for Own<O> {
+    type Call = (O::Op, Reply<O::Ret>);
+    const NAME: Option<&'static str> = Some(OWN_OBJECT);
+
+    fn call(request: &Value) -> Self::Call {
+        (typed(&request["op"]), Reply::with_result())
     }
 }

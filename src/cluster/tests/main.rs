@@ -10,6 +10,7 @@ mod histories;
 mod logs;
 mod manual;
 mod oracles;
+mod own_object;
 mod profiles;
 mod replicated;
 mod retries;

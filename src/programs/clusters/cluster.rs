@@ -27,6 +27,9 @@ pub const CLUSTER_FOLDER: &str = "/seedbed/cluster";
 
 /// The default of the cluster file's `recovery`.
 const RECOVERY_SECONDS: f64 = 10.0;
+/// The `object` in the file of a `#[test]` that brings its object itself.
+pub const OWN_OBJECT: &str = "of-the-test";
+
 /// The default of the cluster file's `step-timeout`.
 const STEP_SECONDS: f64 = 30.0;
 
@@ -434,6 +437,11 @@ impl Cluster {
     /// The servers, or the clients if there is no server.
     pub fn tested_nodes(&self) -> Range<usize> {
         if self.servers().is_empty() { self.clients() } else { self.servers() }
+    }
+
+    /// Whether the object is one that a `#[test]` brings itself.
+    pub fn has_own_object(&self) -> bool {
+        self.object.as_deref() == Some(OWN_OBJECT)
     }
 
     pub fn name_of(&self, node: usize) -> &str {

@@ -1,7 +1,9 @@
 //! The history of a run, and the judges that check it.
 
 use seedbed_judge::recorded::{JudgeError, default_model};
+use seedbed_judge::{model_named, models};
 use seedbed_support::sorting::CompactSort;
+use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
@@ -52,9 +54,14 @@ pub fn of(cluster: &Cluster, run: &Run) -> History {
     History { text: lines.collect(), calls }
 }
 
-/// The judges that a cluster's file names; `None` if it has no object.
+/// The models by which the test's own object is judged.
+pub fn models_of_own_object(cluster: &Cluster) -> Vec<&str> {
+    cluster.model.as_deref().unwrap_or("linearizable").split(',').map(str::trim).collect()
+}
+
+/// The judges that a cluster's file names; `None` if it has no built-in object.
 pub fn judges(cluster: &Cluster) -> Option<Judges<'_>> {
-    let object = cluster.object.as_deref()?;
+    let object = cluster.object.as_deref().filter(|_| !cluster.has_own_object())?;
     let models = cluster.model.as_deref().unwrap_or(match object {
         // Of all their models, the others would be checked, too.
         "list-append" | "rw-register" => "strict-serializable",
@@ -65,6 +72,13 @@ pub fn judges(cluster: &Cluster) -> Option<Judges<'_>> {
 
 /// Refuses an object or a model that the judge does not have, before any run.
 pub fn validate(cluster: &Cluster) -> Result<(), String> {
+    if cluster.has_own_object()
+        && let Some(name) =
+            models_of_own_object(cluster).into_iter().find(|name| model_named(name).is_none())
+    {
+        let hint = hint(name, "models", models().iter().map(|model| model.name));
+        return Err(cluster.error(format!("there is no model `{name}`; {hint}")));
+    }
     let Some(judges) = judges(cluster) else { return Ok(()) };
     if judges.models.contains(&"all") {
         return Err(cluster.error("`model` must name what the system promises".into()));

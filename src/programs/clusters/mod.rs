@@ -39,10 +39,12 @@
 //! | `units`, `file`, `options`, `date` | the definition of a cluster, as it is written |
 //! | `template`, `targets`, `overrides` | its placeholders, its faults' targets, and `--set` |
 //! | `program`, `tasks`, `nodes`, `cluster` | the checked definition, with its kinds of client |
-//! | `revision`, `workload`, `faults`, `permanent`, `plan`, `stored_plan` | what a seed draws |
+//! | `revision`, `faults`, `permanent` | the rules of a run, and the faults that a seed draws |
 //! | `properties`, `invariant`, `closures`, `assertions` | what must hold, and nodes' reports |
+//! | `traffic`, `run` | a run's record |
+//! | `own_object`, `workload`, `plan`, `long_preemptions`, `stored_plan` | the plan of a seed |
 //! | `host`, `setup` | the programs and their folders |
-//! | `traffic`, `run`, `recovery` | a run's record, and the clients that it leaves unserved |
+//! | `recovery` | the clients that a run leaves unserved |
 //! | `simulation` | the event loop, with its phases, its machines and its control runs |
 //! | `history`, `verdict` | what a run shows |
 //! | `statistics`, `evidence`, `summary` | a range of seeds: its counts, its verdict, its words |
@@ -65,6 +67,7 @@ mod long_preemptions;
 mod nodes;
 pub mod options;
 pub mod overrides;
+pub mod own_object;
 pub mod page;
 mod permanent;
 mod plan;
@@ -112,6 +115,7 @@ use evidence::Subject;
 use faults::Fault;
 pub use host::Commands;
 use invariant::Invariant;
+use own_object::OwnObject;
 use plan::{Extra, Plan};
 use revision::{Behaviours, Revision};
 use run::Run;
@@ -180,6 +184,18 @@ impl Test {
         })
     }
 
+    /// Gives the test the `object` that its file only names.
+    pub fn set_own_object(&mut self, object: OwnObject) {
+        if let Some(workload) = &mut self.workload {
+            workload.own_object = Some(object);
+        }
+    }
+
+    /// The object of the `#[test]`, if it has one and is running.
+    fn own_object(&self) -> Option<&OwnObject> {
+        self.workload.as_ref()?.own_object.as_ref()
+    }
+
     /// What defines the test for its shards, besides its settings and the contents of its programs.
     pub fn definition(&self) -> Vec<Value> {
         let mut values = vec![json!(self.cluster.source.text), json!(self.cluster.source.set)];
@@ -244,6 +260,10 @@ impl test::Test for Test {
     fn find_programs(&self) -> Result<Commands, String> {
         #[cfg(feature = "judge")]
         history::validate(&self.cluster)?;
+        if self.cluster.has_own_object() && self.own_object().is_none() {
+            let reason = "only its `#[test]` has the object of this cluster: replay it there";
+            return Err(self.cluster.error(reason.into()));
+        }
         let mut commands = Commands::find(&self.cluster)?;
         seedbed_supervisor::availability()
             .map_err(|why| format!("no cluster can run here: {why}"))?;

@@ -111,6 +111,9 @@ impl Test {
             Some(Incompatibility::Nodes(names(old)))
         } else if new.object != old.object
             || new.operations != old.operations && !plan.calls.iter().all(is_chosen)
+            || self.own_object().is_some_and(|object| {
+                !plan.calls.iter().all(|call| object.has_operation(&call.request))
+            })
         {
             Some(Incompatibility::Calls)
         } else if let Some(incompatibility) = Incompatibility::of_faults(

@@ -84,7 +84,9 @@ impl Show for Test {
     fn history(&self, run: &Run) -> Option<String> {
         match self.cluster.object {
             #[cfg(feature = "judge")]
-            Some(_) => Some(super::history::of(&self.cluster, run).text),
+            Some(_) if !self.cluster.has_own_object() => {
+                Some(super::history::of(&self.cluster, run).text)
+            }
             _ => None,
         }
     }

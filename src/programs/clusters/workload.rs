@@ -9,8 +9,13 @@ use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
+use super::own_object::OwnObject;
 use crate::harness::front_end::Setting;
 use crate::harness::settings::Settings;
+
+/// The most read-only calls of the load that each client repeats at the end, if the test has its
+/// own object.
+const OWN_FINAL_READS_MAX: usize = 32;
 
 /// A family of objects whose calls are drawn in the same way.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,6 +30,8 @@ enum Kind {
     Lock,
     UniqueIds,
     Transactions(Objects),
+    /// The object that a `#[test]` brings itself.
+    Own,
     /// No object: a call only tells a client when to take its next step.
     Steps,
 }
@@ -58,6 +65,8 @@ const OBJECTS: [(&str, Kind, &[&str]); 13] = [
 pub enum FinalCall {
     /// The client makes this request.
     Request(Value),
+    /// The client makes a call of the test's own object that is new in each attempt.
+    Generated,
     /// The client enqueues a value that is new in each attempt.
     Enqueue,
     /// The client makes the request of [`Workload::final_write`] with this key, and a value that is
@@ -120,6 +129,8 @@ pub struct Workload {
     chosen: Vec<&'static str>,
     /// The clients that make the final writes. If they take turns, each must be served.
     writers: Callers,
+    /// The object of the `#[test]`, if it has one. A trace alone lacks it.
+    pub own_object: Option<OwnObject>,
 }
 
 impl Workload {
@@ -129,8 +140,13 @@ impl Workload {
         let Cluster { object, operations, .. } = cluster;
         let writers = if cluster.each_takes_writes { Callers::InTurn } else { Callers::All };
         let Some(object) = object else {
-            let steps =
-                Workload { kind: Kind::Steps, all: &["step"], chosen: vec!["step"], writers };
+            let steps = Workload {
+                kind: Kind::Steps,
+                all: &["step"],
+                chosen: vec!["step"],
+                writers,
+                own_object: None,
+            };
             return Ok(cluster.driven_clients().next().map(|_| steps));
         };
         let own_history = cluster.front_end.name(Setting::OwnHistory);
@@ -138,6 +154,20 @@ impl Workload {
             let unused =
                 format!("`operations` has no effect, since all clients have `{own_history}`");
             return operations.as_ref().map_or(Ok(None), |_| Err(unused));
+        }
+        if cluster.has_own_object() {
+            if operations.is_some() || cluster.has_own_histories() {
+                let others = format!("`operations` or `{own_history}`");
+                return Err(format!("the generator draws all calls, so there can be no {others}"));
+            }
+            let chosen = Vec::new();
+            return Ok(Some(Workload {
+                kind: Kind::Own,
+                all: &[],
+                chosen,
+                writers,
+                own_object: None,
+            }));
         }
         let Some(&(_, kind, all)) = OBJECTS.iter().find(|(name, ..)| name == object) else {
             let known = OBJECTS.map(|(name, ..)| name).join(", ");
@@ -159,6 +189,7 @@ impl Workload {
                 kind,
                 all,
                 writers,
+                own_object: None,
                 chosen: all.iter().copied().filter(is_chosen).collect(),
             })),
         }
@@ -176,7 +207,7 @@ impl Workload {
 
     /// Whether the final calls end with writes.
     pub fn has_final_writes(&self) -> bool {
-        !matches!(self.kind, Kind::Queue | Kind::Lock | Kind::UniqueIds | Kind::Steps)
+        !matches!(self.kind, Kind::Queue | Kind::Lock | Kind::UniqueIds | Kind::Own | Kind::Steps)
     }
 
     /// Whether a read shows each earlier write, and not only the last one.
@@ -233,6 +264,20 @@ impl Workload {
             Kind::Set | Kind::Counter => vec![each(Vec::from_iter(whole)), write(&Value::Null)],
             Kind::UniqueIds => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "generate", "final": true }))])]
+            }
+            Kind::Own => {
+                let mut seen = BTreeSet::new();
+                let is_read =
+                    |it: &Value| self.own_object.as_ref().is_some_and(|own| own.is_read(it));
+                let reads =
+                    made.iter().rev().filter(|it| is_read(it) && seen.insert(it["op"].to_string()));
+                let as_final = |request: &&Value| {
+                    let mut request = (*request).clone();
+                    request["final"] = true.into();
+                    FinalCall::Request(request)
+                };
+                let reads = reads.take(OWN_FINAL_READS_MAX).map(as_final).collect();
+                vec![each(reads), each(vec![FinalCall::Generated])]
             }
             Kind::Steps => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "step", "final": true }))])]
@@ -306,6 +351,9 @@ impl Workload {
         seed: u64,
     ) -> Box<dyn Iterator<Item = Value> + 'a> {
         match self.kind {
+            _ if let Some(object) = &self.own_object => {
+                Box::new((1..).map(move |number| object.request(seed, number)))
+            }
             #[cfg(feature = "judge")]
             kind if kind != Kind::Steps => Box::new(self.calls_of_object(settings, seed)),
             _ => Box::new(std::iter::repeat(json!({ "f": "step" }))),

@@ -1,5 +1,6 @@
 //! From the history of a run to a verdict, by the checkers of `seedbed judge`.
 
+use seedbed_judge::Core;
 use seedbed_judge::history::import::{ImportError, NilReads};
 use seedbed_judge::judgement::Judgement;
 use seedbed_judge::recorded::{JudgeError, ModelResult, Request};
@@ -60,30 +61,50 @@ impl Judges<'_> {
             Err(error) => return Ok(Ok(Verdict::incomplete(error.to_string()))),
         };
         let verdicts = judgement.models.iter().map(|result| of_model(&judgement, result, history));
-        let worst = verdicts.max_by_key(|verdict| match verdict {
-            Verdict::Holds => 0,
-            Verdict::Vacuous { .. } | Verdict::Incomplete { .. } => 1,
-            Verdict::Violated(_) => 2,
-        });
-        worst.map(Ok).ok_or_else(|| "the test names no consistency model".to_owned())
+        worst(verdicts).map(Ok)
+    }
+}
+
+/// The worst of the `verdicts` of a test's models.
+pub fn worst(verdicts: impl Iterator<Item = Verdict>) -> Result<Verdict, String> {
+    let worst = verdicts.max_by_key(|verdict| match verdict {
+        Verdict::Holds => 0,
+        Verdict::Vacuous { .. } | Verdict::Incomplete { .. } => 1,
+        Verdict::Violated(_) => 2,
+    });
+    worst.ok_or_else(|| "the test names no consistency model".to_owned())
+}
+
+/// The verdict on a run for which `model` has the judge's `verdict`. `calls_of` gives the indices
+/// that the calls of a counterexample have in the run.
+pub fn converted(
+    model: &str,
+    verdict: &seedbed_judge::Verdict,
+    calls_of: &dyn Fn(&Core) -> Vec<usize>,
+) -> Verdict {
+    match verdict {
+        seedbed_judge::Verdict::Holds(_) => Verdict::Holds,
+        seedbed_judge::Verdict::Violated(core) => Verdict::Violated(Violation {
+            property: model.to_owned(),
+            reasons: core.explanation.clone(),
+            calls: calls_of(core),
+            is_irrevocable: !NEED_FINAL_READS.contains(&model),
+            anomaly: None,
+        }),
+        seedbed_judge::Verdict::Unknown(unknown) => {
+            Verdict::incomplete(format!("{model} is unknown: {}", unknown.explanation))
+        }
+        seedbed_judge::Verdict::NotApplicable(why) => Verdict::vacuous(Skip::NotApplicable, why),
     }
 }
 
 fn of_model(judgement: &Judgement, result: &ModelResult, history: &History) -> Verdict {
-    match &result.verdict {
-        seedbed_judge::Verdict::Holds(_) => Verdict::Holds,
-        seedbed_judge::Verdict::Violated(core) => Verdict::Violated(Violation {
-            property: result.model.to_owned(),
-            reasons: core.explanation.clone(),
-            calls: result.core.iter().filter_map(|call| history.call_on(call.line?)).collect(),
-            is_irrevocable: !NEED_FINAL_READS.contains(&result.model),
-            anomaly: anomaly_of(judgement, result).map(str::to_owned),
-        }),
-        seedbed_judge::Verdict::Unknown(unknown) => {
-            Verdict::incomplete(format!("{} is unknown: {}", result.model, unknown.explanation))
-        }
-        seedbed_judge::Verdict::NotApplicable(why) => Verdict::vacuous(Skip::NotApplicable, why),
+    let calls = |_: &Core| result.core.iter().filter_map(|it| history.call_on(it.line?)).collect();
+    let mut verdict = converted(result.model, &result.verdict, &calls);
+    if let Verdict::Violated(violation) = &mut verdict {
+        violation.anomaly = anomaly_of(judgement, result).map(str::to_owned);
     }
+    verdict
 }
 
 /// The name of the anomaly whose transactions violate an isolation level.

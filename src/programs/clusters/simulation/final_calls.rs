@@ -298,6 +298,13 @@ impl Simulation<'_> {
         };
         let request = match self.final_calls.turns[&client].calls.front() {
             Some(FinalCall::Request(request)) => request.clone(),
+            Some(FinalCall::Generated) => {
+                let object = self.test.own_object().expect("only an own object has such calls");
+                let numbers = self.run.calls.iter().filter_map(|it| it.request["number"].as_u64());
+                let mut request = object.request(self.plan.seed, numbers.max().unwrap_or(0) + 1);
+                request["final"] = true.into();
+                request
+            }
             Some(FinalCall::Enqueue) => json!({ "f": "enqueue", "value": fresh(), "final": true }),
             Some(FinalCall::Write { key }) => workload.final_write(key, fresh()),
             Some(FinalCall::ReadBack { key } | FinalCall::Reread { key }) => {

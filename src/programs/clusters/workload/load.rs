@@ -43,7 +43,7 @@ impl Workload {
             Kind::Queue => json!({ "f": "enqueue", "value": number }),
             Kind::Lock if random.one_in(RELEASE_ONE_IN) => json!({ "f": "release" }),
             Kind::Lock => json!({ "f": "acquire" }),
-            Kind::Steps => unreachable!("steps have no object"),
+            Kind::Steps | Kind::Own => unreachable!("these are no built-in objects"),
             Kind::UniqueIds => json!({ "f": "generate" }),
             Kind::Transactions(_) => json!({ "f": "txn", "value": transactions.draw() }),
         })

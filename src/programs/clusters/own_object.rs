@@ -1,0 +1,86 @@
+//! The sequential object that a `#[test]` brings itself, with the generator of its calls.
+//!
+//! Both are code, so no trace stores them. A request has the whole operation as `op`. For listings
+//! and counts, it also has the name of the operation's variant as `f`, and its fields as `value`.
+
+use std::panic::{RefUnwindSafe, UnwindSafe};
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::run::Run;
+use crate::harness::random::Random;
+use crate::harness::verdict::Verdict;
+
+#[cfg(feature = "judge")]
+mod typed;
+
+/// The source of the random choices for one call.
+pub struct Choices {
+    random: Random,
+    number: u64,
+}
+
+impl Choices {
+    /// A number that no other call of the run has. The numbers grow, and count from 1.
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
+    /// Draws a number in `0..end`.
+    ///
+    /// # Panics
+    /// If `end` is 0.
+    pub fn below(&mut self, end: u64) -> u64 {
+        assert!(end > 0, "there is nothing to choose from");
+        self.random.below(end)
+    }
+}
+
+impl std::fmt::Debug for Choices {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Choices").field("number", &self.number).finish_non_exhaustive()
+    }
+}
+
+/// An object and its generator, without their types.
+trait Erased: Send + Sync {
+    fn request(&self, choices: &mut Choices) -> Value;
+
+    /// Whether `request` is one of an operation; and if so, whether that is read-only.
+    fn reads(&self, request: &Value) -> Option<bool>;
+
+    fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String>;
+}
+
+/// The object of a `#[test]`, and the generator of its calls.
+#[derive(Clone)]
+pub struct OwnObject(Arc<dyn Erased>);
+
+// An object keeps its state apart, so a panic can leave none broken.
+impl UnwindSafe for OwnObject {}
+impl RefUnwindSafe for OwnObject {}
+
+impl OwnObject {
+    /// The request with this `number` in the run of `seed`.
+    pub(super) fn request(&self, seed: u64, number: u64) -> Value {
+        let mut request =
+            self.0.request(&mut Choices { random: Random::new(seed, ("call", number)), number });
+        request["number"] = number.into();
+        request
+    }
+
+    /// Whether the object still has the operation of a stored `request`.
+    pub(super) fn has_operation(&self, request: &Value) -> bool {
+        self.0.reads(request).is_some()
+    }
+
+    pub(super) fn is_read(&self, request: &Value) -> bool {
+        self.0.reads(request) == Some(true)
+    }
+
+    /// The worst verdict of these `models` on the history of `run`.
+    pub(super) fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String> {
+        self.0.verdict(models, run)
+    }
+}

@@ -1,0 +1,102 @@
+//! Converts between the types of a test's own object and the JSON of a run.
+
+use std::sync::Arc;
+
+use seedbed_judge::history::{Call, History};
+use seedbed_judge::object::Object;
+use seedbed_judge::{Assumptions, BUDGET, Calls, model_named};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{Choices, Erased, OwnObject};
+use crate::clusters::run::Run;
+use crate::harness::judges;
+use crate::harness::verdict::{Outcome, Skip, Verdict};
+
+struct Typed<O, G> {
+    object: O,
+    generate: G,
+}
+
+impl OwnObject {
+    /// Erases the types of `object`, and of the function that draws its operations.
+    pub fn new<O: Object>(
+        object: O,
+        generate: impl Fn(&mut Choices) -> O::Op + Send + Sync + 'static,
+    ) -> OwnObject {
+        OwnObject(Arc::new(Typed { object, generate }))
+    }
+}
+
+/// The request of the operation with the JSON `op`. Its name begins with a capital letter, so that
+/// no rule of a built-in operation applies to it.
+fn request_of(op: Value) -> Value {
+    let (variant, fields) = match &op {
+        Value::String(variant) => (variant.as_str(), &Value::Null),
+        Value::Object(map) if map.len() == 1 => {
+            map.iter().map(|(key, fields)| (key.as_str(), fields)).next().expect("it has one")
+        }
+        other => ("", other),
+    };
+    let is_identifier = variant.starts_with(|it: char| it.is_ascii_alphabetic())
+        && variant.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
+    if !is_identifier {
+        return json!({ "f": "Call", "value": op, "op": op });
+    }
+    let name = variant[..1].to_ascii_uppercase() + &variant[1..];
+    json!({ "f": name, "value": fields, "op": op })
+}
+
+/// The worst verdict of `models` on `calls`, of which each is the one at `indices` in its run.
+fn worst_verdict(models: &[&str], calls: &Calls<'_>, indices: &[usize]) -> Result<Verdict, String> {
+    let of_model = |name: &&str| {
+        let model = model_named(name).expect("the test has checked its models");
+        judges::converted(model.name, &model.judge(calls, BUDGET), &|core| {
+            let mut all =
+                Vec::from_iter(core.calls.iter().chain(&core.free).map(|it| indices[*it]));
+            all.sort_unstable();
+            all
+        })
+    };
+    judges::worst(models.iter().map(of_model))
+}
+
+impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, G> {
+    fn request(&self, choices: &mut Choices) -> Value {
+        let op = (self.generate)(choices);
+        match serde_json::to_value(&op) {
+            Ok(json) => request_of(json),
+            Err(error) => panic!("JSON can't hold the operation {op:?}: {error}"),
+        }
+    }
+
+    fn reads(&self, request: &Value) -> Option<bool> {
+        Some(self.object.reads(&O::Op::deserialize(request.get("op")?).ok()?))
+    }
+
+    fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String> {
+        let unreadable = |error| format!("a call does not have the types of the object: {error}");
+        let mut calls = Vec::new();
+        let mut indices = Vec::new();
+        for (index, call) in run.calls.iter().enumerate() {
+            let op = O::Op::deserialize(&call.request["op"]).map_err(unreadable)?;
+            let process = call.process as u32;
+            let invoked = call.invoked.position;
+            calls.push(match &call.end {
+                Some(end) if end.outcome == Outcome::Failed => continue,
+                Some(end) if end.outcome == Outcome::Ok => {
+                    let ret = O::Ret::deserialize(&end.response["value"]).map_err(unreadable)?;
+                    Call::done(process, op, Some(ret), invoked, end.timestamp.position)
+                }
+                _ => Call::open(process, op, invoked),
+            });
+            indices.push(index);
+        }
+        if !self.object.could_be_wrong(&calls) {
+            let reason = "no call has returned a result that could be wrong";
+            return Ok(Verdict::vacuous(Skip::NotApplicable, reason));
+        }
+        let history = History::of_recorded(calls);
+        worst_verdict(models, &Calls::new(&self.object, &history, Assumptions::default()), &indices)
+    }
+}
