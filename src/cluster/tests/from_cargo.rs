@@ -391,7 +391,7 @@ fn a_scripted_failure_is_shrunk_replayed_and_kept_with_its_traffic() {
         expect(&[BUG, ("SEEDBED_KEEP", "1")], false, "\"one leader in a term\" is violated");
     assert!(!message.contains("pauses") && !message.contains("packets are lost"), "{message}");
     let page = fs::read_to_string(package.path(after(&message, "view:"))).unwrap();
-    assert!(page.split("<h2>").nth(1).unwrap().starts_with("From the fault to the violation"));
+    assert!(page.matches("<svg ").count() == 1 && page.contains("class='message'"));
     let mut rest = message.as_str();
     for line in [
         "partition: a | c",

@@ -1,5 +1,6 @@
 //! Tests of `seedbed-cluster`. The services on axum and the races are in `sim-tests/services`.
 
+mod causes;
 mod crashes;
 mod definitions;
 mod delays;

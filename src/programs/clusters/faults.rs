@@ -128,7 +128,7 @@ impl HeldLinks {
 
 impl LeaderFault {
     /// The aimed fault of the kind of `fault`, if that kind can be aimed.
-    fn like(fault: &Fault) -> Option<LeaderFault> {
+    pub fn like(fault: &Fault) -> Option<LeaderFault> {
         match *fault {
             Fault::Partition(_) => Some(LeaderFault::Partition),
             Fault::Pause(_) => Some(LeaderFault::Pause),

@@ -10,6 +10,7 @@ use seedbed_support::sorting::CompactSort;
 use serde_json::Value;
 
 use super::Trace;
+use super::clues;
 use super::cluster::Cluster;
 use super::faults::Fault;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
@@ -126,12 +127,25 @@ pub fn event(cluster: &Cluster, timed: &TimedEvent) -> Option<String> {
     })
 }
 
+/// The time up to which a listing has the last calls and traffic. For a missed value, that is its
+/// acknowledgement, since the read may be much later. Otherwise the violation is complete by then.
+fn time_of_interest(trace: &Trace) -> Time {
+    if let Some(missed) = clues::missed_value(&trace.run, trace.core())
+        && missed.read.is_final()
+    {
+        return missed.write.last_time();
+    }
+    let ends = trace.core().iter().map(|call| trace.run.calls[*call].end.as_ref());
+    ends.map(|end| end.map_or(Time::MAX, |end| end.timestamp.time)).max().unwrap_or(Time::MAX)
+}
+
 /// The indices of the calls that a listing has without `--full`: the calls of the violation, and
-/// the last ones before the violation is complete. Of a client's final calls, it has only the
-/// first.
+/// the last ones before the time of interest. Of a client's final calls, it has only the first.
 fn listed_calls(trace: &Trace) -> BTreeSet<usize> {
     let calls = &trace.run.calls;
+    let time = time_of_interest(trace);
     let end = trace.core().iter().max().map_or(calls.len(), |last| last + 1);
+    let end = end.min(calls.partition_point(|call| call.invoked.time <= time));
     let mut final_callers = BTreeSet::new();
     let is_listed = |it: &usize| !calls[*it].is_final() || final_callers.insert(calls[*it].client);
     let earlier = Vec::from_iter((0..end).filter(is_listed));
@@ -181,11 +195,10 @@ fn events(cluster: &Cluster, run: &Run, is_full: bool) -> Vec<Item> {
 /// The items for the traffic of the selected nodes. Without `--full`, these are the last events up
 /// to the violation and the first after a fault, and the messages of clients take precedence.
 fn traffic(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> Vec<Item> {
-    let Capture { mut events, is_partial } = trace.run.traffic.capture();
+    let Capture { mut events, is_partial, .. } = trace.run.traffic.capture();
     events.retain(|event| selection.node.is_none_or(|node| event.link.contains(&node)));
-    let ends = trace.core().iter().map(|call| trace.run.calls[*call].end.as_ref());
-    let end = ends.map(|end| end.map_or(Time::MAX, |end| end.timestamp.time)).max();
-    events.retain(|event| selection.full || end.is_none_or(|end| event.time <= end));
+    let end = time_of_interest(trace);
+    events.retain(|event| selection.full || event.time <= end);
     let first = events.first().map(|event| (event.time, event.after));
     let count = events.len();
     if !selection.full && count > TRAFFIC_MAX {
@@ -269,17 +282,20 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
         let Timestamp { time, position } = run.calls[gap.start].invoked;
         lines.push((time, position, format!("... {} not listed", counted(gap.len(), "call"))));
     }
-    let logs = match run.failed_node {
-        _ if full || node.is_some() => {
-            run.logs.iter().filter(|line| is_selected(line.node)).collect()
+    let tail = run.failed_node.map_or(Vec::new(), |node| run.log_of(node));
+    let tail = &tail[tail.len().saturating_sub(LOG_TAIL)..];
+    for (index, line) in run.logs.iter().enumerate() {
+        let is_unusual = run.unusual_logs.0.contains(&index);
+        let is_listed = full
+            || node.is_some()
+            || is_unusual
+            || clues::claims_leadership(cluster, line)
+            || tail.iter().any(|last| std::ptr::eq(*last, line));
+        if !is_listed || !is_selected(line.node) {
+            continue;
         }
-        Some(failed_node) => {
-            run.log_of(failed_node).into_iter().rev().take(LOG_TAIL).rev().collect()
-        }
-        None => Vec::new(),
-    };
-    for line in logs {
-        let text = format!("  {} | {}", cluster.name_of(line.node), excerpt(&line.text, 300));
+        let mark = if is_unusual { "  <- in no passing run" } else { "" };
+        let text = format!("  {} | {}{mark}", cluster.name_of(line.node), excerpt(&line.text, 300));
         // A line without a position comes first at its time, unless its node restarts then.
         let position = line.after.or(restarts.get(&(line.node, line.time)).copied()).unwrap_or(0);
         lines.push((line.time, position, text));

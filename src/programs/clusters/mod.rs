@@ -44,7 +44,7 @@
 //! | `traffic`, `run` | a run's record |
 //! | `own_object`, `workload`, `plan`, `long_preemptions`, `stored_plan` | the plan of a seed |
 //! | `host`, `setup` | the programs and their folders |
-//! | `recovery` | the clients that a run leaves unserved |
+//! | `recovery`, `clues` | the clients that a run leaves unserved, and what explains a failure |
 //! | `simulation` | the event loop, with its phases, its machines and its control runs |
 //! | `history`, `verdict` | what a run shows |
 //! | `statistics`, `evidence`, `summary` | a range of seeds: its counts, its verdict, its words |
@@ -53,6 +53,7 @@
 
 mod assertions;
 pub mod closures;
+mod clues;
 pub mod cluster;
 mod difference;
 mod evidence;
@@ -93,7 +94,7 @@ mod units;
 mod verdict;
 mod workload;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::Preemption;
 use serde_json::{Value, json};
@@ -370,6 +371,14 @@ impl test::Test for Test {
 
     fn candidates(&self, pass: OwnPass, best: &Trace) -> Vec<Plan> {
         shrink::candidates(&self.cluster, pass, best)
+    }
+
+    fn kinds_of_log_lines(run: &Run) -> Vec<u64> {
+        run.logs.iter().map(clues::kind_of).collect()
+    }
+
+    fn mark_unusual_log_lines(run: &mut Run, usual: &BTreeSet<u64>) {
+        run.unusual_logs.0 = clues::unusual_lines(run, usual);
     }
 
     fn finish_shrinking(&self, _: &Commands, best: &mut Trace, old: &Unshrunk) {

@@ -1,21 +1,23 @@
-//! The page of a trace: timelines of its calls, faults and traffic, and each node's log.
+//! The page of a trace: a timeline of its calls, faults and traffic, and each node's log.
 
+mod axis;
 mod timeline;
 
 use std::ops::Range;
 
-use seedbed_support::markup::{self, Assets, escaped};
+use seedbed_support::markup::{self, Assets, escaped, shortened};
 use seedbed_support::plural::counted;
 use seedbed_support::sorting::CompactSort;
 
 use super::Trace;
+use super::clues::{self, MissedValue};
 use super::cluster::Cluster;
-use super::faults::Fault;
 use super::listing;
-use super::run::{Event, LogLine, TimedEvent};
-use super::traffic::WireEvent;
+use super::run::{Call, Event, LogLine, TimedEvent};
+use super::traffic::{Burst, Volume, WireEvent};
 use crate::harness::show::Selection;
-use crate::harness::time::{self, MILLISECOND, SECOND, Time};
+use crate::harness::time::{self, SECOND, Time};
+pub use timeline::svg;
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const ASSETS: Assets<'static> = Assets { styles: &[include_str!("page/page.css")], scripts: &[] };
@@ -25,47 +27,65 @@ const LINES_DURING: usize = 400;
 /// The most folded lines of each log that a page has before the violation, and again after it.
 const LINES_AROUND: usize = 200;
 
-/// The most faults before the violation with which the first timeline begins.
-const LAST_FAULTS: usize = 3;
-
-/// The period in which the violation happens. If it cites no call, that is the run's last second.
+/// The period in which the violation happens. For a value that a final read misses, that is the
+/// second around its acknowledgement. If the violation cites no call, it is the run's last second.
 fn period_of_violation(trace: &Trace) -> Range<Time> {
+    if let Some(MissedValue { write, read }) = clues::missed_value(&trace.run, trace.core())
+        && read.is_final()
+    {
+        return write.invoked.time.saturating_sub(SECOND)..write.last_time() + SECOND;
+    }
     let core = || trace.core().iter().map(|call| &trace.run.calls[*call]);
     let begin = core().map(|call| call.invoked.time).min();
     let end = core().map(|call| call.last_time()).max();
     begin.unwrap_or(trace.run.end.saturating_sub(SECOND))..end.unwrap_or(trace.run.end)
 }
 
-/// The timeline of the whole run.
-pub fn svg(cluster: &Cluster, trace: &Trace) -> String {
-    timeline::svg(cluster, trace, 0..trace.run.end + MILLISECOND)
+/// What the cluster is like when `call` ends, in sentences: who has answered it, who leads, and
+/// which faults are present.
+fn circumstances(cluster: &Cluster, trace: &Trace, call: &Call) -> String {
+    let run = &trace.run;
+    let now = call.last_time();
+    let mut sentences = Vec::new();
+    let has_answered = |volume: &&Volume| {
+        let is_in_call = |burst: &Burst| (call.invoked.time..=now).contains(&burst.time);
+        volume.link[1] == call.client && volume.bursts.iter().any(is_in_call)
+    };
+    let volumes = run.traffic.capture().volumes;
+    if let [only] = Vec::from_iter(volumes.iter().filter(has_answered))[..]
+        && let Some(server) = cluster.nodes.get(only.link[0])
+    {
+        sentences.push(format!("The answer comes from {}.", server.name));
+    }
+    if let Some(leader) = clues::leaders(cluster, run).iter().rfind(|it| it.begin <= now) {
+        let name = cluster.name_of(leader.node);
+        sentences
+            .push(format!("The latest leader is {name}, since {}.", time::shown(leader.begin)));
+    }
+    for (index, timed) in run.events.iter().enumerate() {
+        if let Event::FaultBegins(fault) = &timed.event
+            && timed.timestamp.time <= now
+            && run.end_of_fault(index).is_none_or(|end| now < end.time)
+        {
+            let begin = time::shown(timed.timestamp.time);
+            sentences.push(format!("Since {begin}: {}.", fault.description(cluster)));
+        }
+    }
+    sentences.join(" ")
 }
 
-/// The timelines of a page. That of a violation opens with the period from its last faults on.
-fn timelines(cluster: &Cluster, trace: &Trace, violation: &Range<Time>) -> String {
-    let figure = |heading: &str, svg: String| format!("<h2>{heading}</h2><figure>{svg}</figure>");
-    let around = |period: &Range<Time>| {
-        let margin = (period.end - period.start).max(10 * MILLISECOND) / 8;
-        timeline::svg(cluster, trace, period.start.saturating_sub(margin)..period.end + margin)
+/// The HTML with which a page opens if a read misses a value: where that was acknowledged, and
+/// where it was missed.
+fn missed_value(cluster: &Cluster, trace: &Trace) -> String {
+    let Some(MissedValue { write, read }) = clues::missed_value(&trace.run, trace.core()) else {
+        return String::new();
     };
-    let is_earlier_fault = |timed: &&TimedEvent| {
-        matches!(&timed.event, Event::FaultBegins(it) if !matches!(it, Fault::ClockSkew { .. }))
-            && timed.timestamp.time <= violation.end
+    let entry = |term: &str, call| {
+        let line = escaped(&shortened(&listing::call(cluster, call), 120));
+        let details = escaped(&circumstances(cluster, trace, call));
+        format!("<dt>{term}</dt><dd><code>{line}</code><br>{details}</dd>")
     };
-    let fault = trace.run.events.iter().rev().filter(is_earlier_fault).take(LAST_FAULTS).last();
-    let mut html = String::new();
-    let mut shown = trace.run.end;
-    if let Some(fault) = fault
-        && trace.property().is_some()
-    {
-        let period = fault.timestamp.time.min(violation.start)..violation.end;
-        html += &figure("From the fault to the violation", around(&period));
-        shown = period.end - period.start;
-    }
-    if trace.property().is_some() && 2 * (violation.end - violation.start) < shown {
-        html += &figure("Around the violation", around(violation));
-    }
-    html + &figure("The whole run", svg(cluster, trace))
+    format!("<dl id='value'>{}{}</dl>", entry("Acknowledged", write), entry("Missed", read))
 }
 
 /// All recorded events of the traffic, as lines of text.
@@ -160,6 +180,7 @@ pub fn html(cluster: &Cluster, trace: &Trace, explanation: &[String]) -> String 
     let texts = texts.each_ref().map(|(name, text)| (*name, text.as_str()));
     // Users' text is escaped, so only the template has these comments.
     markup::page_with_assets(TEMPLATE, &[ASSETS], &texts, &serde_json::Value::Null)
-        .replacen("<!-- timelines -->", &timelines(cluster, trace, &period), 1)
+        .replacen("<!-- value -->", &missed_value(cluster, trace), 1)
+        .replacen("<!-- timeline -->", &svg(cluster, trace), 1)
         .replacen("<!-- logs -->", &logs.collect::<String>(), 1)
 }

@@ -164,6 +164,22 @@ impl PartialEq for UnstoredNodes {
     }
 }
 
+/// Indices of lines of the logs. They come from shrinking, and don't count when runs are compared.
+#[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
+pub struct MarkedLines(pub Vec<usize>);
+
+impl MarkedLines {
+    fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl PartialEq for MarkedLines {
+    fn eq(&self, _: &MarkedLines) -> bool {
+        true
+    }
+}
+
 /// The record of a cluster's run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
@@ -175,6 +191,9 @@ pub struct Run {
     pub events: Vec<TimedEvent>,
     /// The log lines of all nodes, in the order of their times.
     pub logs: Vec<LogLine>,
+    /// The first line of each kind that no passing run has logged while this one was shrunk.
+    #[serde(default, skip_serializing_if = "MarkedLines::is_empty")]
+    pub unusual_logs: MarkedLines,
     /// The node whose failure has ended the run early, if one has.
     #[serde(rename = "culprit")]
     pub failed_node: Option<usize>,
@@ -447,6 +466,10 @@ impl Run {
     pub fn publications(&self) -> impl DoubleEndedIterator<Item = u64> {
         let all = self.events.iter().filter(|it| matches!(it.event, Event::Publishes { .. }));
         all.map(|timed| timed.timestamp.position)
+    }
+
+    pub fn unusual_lines(&self) -> impl Iterator<Item = &LogLine> {
+        self.unusual_logs.0.iter().filter_map(|index| self.logs.get(*index))
     }
 
     /// The planned preemptions that have stopped a thread.

@@ -1,5 +1,7 @@
 //! What shrinking needs to know of a cluster: the size of a trace, and its own candidates.
 
+mod faults;
+
 use seedbed_supervisor::Preemption;
 
 use super::Trace;
@@ -28,6 +30,8 @@ pub fn size(Trace { plan, run, .. }: &Trace) -> Size {
 pub fn candidates(cluster: &Cluster, pass: OwnPass, best: &Trace) -> Vec<Plan> {
     match pass {
         OwnPass::Cut => vec![cut_after_violation(best)],
+        OwnPass::LaterFaults => faults::without_later(best),
+        OwnPass::ManyFaults => faults::without_many(cluster, best),
         OwnPass::Core => with_only_core(best),
         OwnPass::Client => without_a_client(cluster, &best.plan),
         OwnPass::Node | OwnPass::Milder => Vec::new(),

@@ -3,6 +3,7 @@
 
 mod events;
 mod first_line;
+mod volume;
 
 use seedbed_supervisor::network::Packet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -10,6 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::targets::Link;
 use crate::harness::time::Time;
 pub use events::{Capture, Kind, WireEvent};
+pub use volume::{Burst, Volume};
 
 /// The bytes of memory beyond which further packets are not kept.
 const BYTES_MAX: usize = 64 << 20;

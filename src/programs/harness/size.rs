@@ -35,6 +35,10 @@ pub struct Effort {
 pub enum OwnPass {
     /// Ends the plan as soon as its violation is complete.
     Cut,
+    /// Ends the load before one of its faults, which leaves the run as it is until then.
+    LaterFaults,
+    /// Keeps only the last few faults, or leaves out a whole kind.
+    ManyFaults,
     /// Keeps only the calls that contradict each other, or similar ones.
     Core,
     /// Removes one client.

@@ -197,6 +197,15 @@ pub trait Test: Sized + Sync {
         Vec::new()
     }
 
+    /// The kind of each line that the nodes have logged in `_run`.
+    fn kinds_of_log_lines(_run: &Self::Run) -> Vec<u64> {
+        Vec::new()
+    }
+
+    /// Marks the lines of `_run` whose kinds are not among the `_usual` ones, which the passing
+    /// candidates have logged.
+    fn mark_unusual_log_lines(_run: &mut Self::Run, _usual: &BTreeSet<u64>) {}
+
     /// Ends the shrinking of `best`, and notes in its `from` that it is shrunk.
     fn finish_shrinking(&self, programs: &Self::Programs, best: &mut Trace<Self>, old: &Unshrunk);
 }

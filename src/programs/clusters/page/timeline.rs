@@ -1,19 +1,22 @@
-//! A period of a run as SVG: a lane for each node, with its calls or its log, a band for each
-//! fault, and arrows for the traffic.
+//! A run as SVG: a lane for each node, with its calls or its log, a band for each fault, a bar for
+//! each leader, and the traffic.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use seedbed_support::markup::{self, escaped, shortened};
 use seedbed_support::plural::counted;
 
-use crate::clusters::Trace;
+use super::axis::Axis;
+use crate::clusters::clues::{self, Leadership, MissedValue};
 use crate::clusters::cluster::Cluster;
 use crate::clusters::faults::{self, Fault};
-use crate::clusters::listing;
 use crate::clusters::run::{Call, Event, LogLine};
-use crate::clusters::traffic::{Kind, WireEvent};
+use crate::clusters::targets::Link;
+use crate::clusters::traffic::{Burst, Capture, Kind, Volume, WireEvent};
+use crate::clusters::{Trace, listing};
 use crate::harness::settings::name_of;
-use crate::harness::time::{self, Time};
+use crate::harness::time::{self, MILLISECOND, SECOND, Time};
 use crate::harness::verdict::Outcome;
 
 const STYLE: &str = include_str!("timeline.css");
@@ -22,125 +25,135 @@ const WIDTH: f64 = 1200.0;
 const LEFT: f64 = 90.0;
 /// The height of the top margin, which has the time axis.
 const TOP: f64 = 26.0;
-/// The height of a lane.
-const LANE: f64 = 46.0;
-/// The height of a call's bar.
+/// The height of a row of labels.
+const ROW: f64 = 15.0;
+/// The number of rows of labels at the top of each lane.
+const LABEL_ROWS: usize = 2;
+/// The height of the labels in a lane, below which the lane has its bars.
+const LABELS: f64 = LABEL_ROWS as f64 * ROW + 2.0;
+/// The height of a call's bar, of the mark for lines of a log, and of the row of a link.
 const BAR: f64 = 12.0;
-/// The height of the mark for lines of a log.
-const MARK: f64 = 9.0;
+/// The height of a leader's bar.
+const LEADER_BAR: f64 = 5.0;
 /// The width within which lines of a log share a mark.
 const MARK_DISTANCE: f64 = 6.0;
 /// The most lines of a log that a mark shows.
 const LINES_OF_MARK: usize = 3;
-/// The approximate width of a letter.
-const LETTER: f64 = 6.5;
+/// The width of a letter in the monospace font of the labels.
+const LETTER: f64 = 6.7;
 /// The most calls that a timeline draws, since more could not be told apart. The calls of the
 /// violation are always drawn, too.
 const CALLS_MAX: usize = 5_000;
-/// The most arrows that a timeline draws. With more traffic, it draws only that of the clients, or
-/// none.
-const ARROWS_MAX: usize = 100;
+/// The most arrows that a timeline draws. With more traffic, it draws only that of the clients
+/// around the violation, or none.
+const ARROWS_MAX: usize = 60;
 
-/// The picture of a period of a run, while it is drawn.
+/// The horizontal strip of a node, or of the network.
+struct Lane {
+    node: Option<usize>,
+    top: f64,
+    height: f64,
+}
+
+/// The picture of a run, while it is drawn.
 struct Timeline<'a> {
     cluster: &'a Cluster,
-    period: Range<Time>,
-    /// The node of each lane. The first lane is the network's, and has `None`.
-    lanes: Vec<Option<usize>>,
-    /// The SVG elements that have been drawn so far.
-    body: String,
+    axis: Axis,
+    /// The first lane is the network's.
+    lanes: Vec<Lane>,
+    /// The SVG elements of the shapes so far.
+    shapes: String,
+    /// The SVG elements of the texts so far, which no shape may cover.
+    texts: String,
     /// The horizontal extent and the baseline of each label so far.
     labels: Vec<(Range<f64>, f64)>,
 }
 
+/// The width of `text`, in which a character beyond ASCII may be twice as wide as others.
+fn width_of(text: &str) -> f64 {
+    text.chars().map(|it| if it.is_ascii() { LETTER } else { 2.0 * LETTER }).sum()
+}
+
 impl Timeline<'_> {
-    fn x(&self, time: Time) -> f64 {
-        let Range { start, end } = self.period;
-        let share = (time.clamp(start, end) - start) as f64 / (end - start) as f64;
-        LEFT + share * (WIDTH - LEFT - 10.0)
+    fn lane(&self, node: Option<usize>) -> Option<&Lane> {
+        self.lanes.iter().find(|lane| lane.node == node)
     }
 
-    /// The top of the lane of `node`, or of the network's lane for `None`, if that lane exists.
-    fn y(&self, node: Option<usize>) -> Option<f64> {
-        Some(TOP + LANE * self.lanes.iter().position(|lane| *lane == node)? as f64)
+    /// The top of the bars of `node`, if that has a lane.
+    fn bars_of(&self, node: usize) -> Option<f64> {
+        Some(self.lane(Some(node))?.top + LABELS)
     }
 
     fn bottom(&self) -> f64 {
-        TOP + LANE * self.lanes.len() as f64
-    }
-
-    fn overlaps(&self, times: &Range<Time>) -> bool {
-        times.start <= self.period.end && times.end >= self.period.start
+        self.lanes.last().map_or(TOP, |lane| lane.top + lane.height)
     }
 
     fn text(&mut self, class: &str, [x, y]: [f64; 2], text: &str) {
-        self.body += &format!("<text class='{class}' x='{x:.1}' y='{y}'>{}</text>", escaped(text));
+        self.texts += &format!("<text class='{class}' x='{x:.1}' y='{y}'>{}</text>", escaped(text));
     }
 
     fn rectangle(&mut self, class: &str, times: &Range<Time>, [y, height]: [f64; 2], title: &str) {
-        let x = self.x(times.start);
+        let x = self.axis.x(times.start);
         let title = escaped(title);
-        let width =
-            (self.x(times.end) - x).max(if ["core", "down"].contains(&class) { 4.0 } else { 1.5 });
-        self.body += &format!(
+        let least = if ["core", "down", "log", "unusual"].contains(&class) { 4.0 } else { 1.5 };
+        let width = (self.axis.x(times.end) - x).max(least);
+        self.shapes += &format!(
             "<rect class='{class}' x='{x:.1}' y='{y}' width='{width:.1}' height='{height}'>\
              <title>{title}</title></rect>"
         );
     }
 
-    fn draw_grid(&mut self) {
-        let length = self.period.end - self.period.start;
-        let mut steps = (2..12).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
-        let step = steps.find(|step| length / step < 12).unwrap_or(length);
-        for time in
-            (self.period.start.next_multiple_of(step)..self.period.end).step_by(step as usize)
-        {
-            let x = self.x(time);
-            let bottom = self.bottom();
-            self.body += &format!("<path class='grid' d='M{x:.1} {}V{bottom}'/>", TOP - 6.0);
-            self.text("tick", [x, TOP - 10.0], &format!("{} s", time::in_seconds(time)));
+    /// Writes a label in the lane of `node` that begins at `time`, if one of its rows has room. So
+    /// the most important labels must come first.
+    fn label(&mut self, class: &str, node: Option<usize>, time: Time, text: &str) {
+        let Some(top) = self.lane(node).map(|lane| lane.top) else { return };
+        for length in [56, 24] {
+            let label = shortened(text, length);
+            let width = width_of(&label);
+            let x = (self.axis.x(time) + 2.0).min(WIDTH - width);
+            let overlaps = |used: &Range<f64>| used.start < x + width + LETTER && x < used.end;
+            let is_free = |y: &f64| !self.labels.iter().any(|(it, at)| at == y && overlaps(it));
+            if let Some(y) = (1..=LABEL_ROWS).map(|row| top + ROW * row as f64 - 2.0).find(is_free)
+            {
+                self.labels.push((x..x + width + LETTER, y));
+                return self.text(class, [x, y], &label);
+            }
         }
-        for (index, lane) in self.lanes.clone().into_iter().enumerate() {
-            let y = TOP + LANE * index as f64;
-            self.body += &format!("<path class='grid' d='M0 {y}H{WIDTH}'/>");
-            let name = lane.map_or("network", |node| self.cluster.name_of(node));
-            self.text("name", [6.0, y + LANE / 2.0 + 4.0], &shortened(name, 12));
+    }
+
+    fn draw_grid(&mut self) {
+        for time in self.axis.ticks(11.0 * LETTER) {
+            let x = self.axis.x(time);
+            let bottom = self.bottom();
+            self.shapes += &format!("<path class='grid' d='M{x:.1} {}V{bottom}'/>", TOP - 6.0);
+            let label = format!("{} s", time::in_seconds(time));
+            self.text("tick", [x.min(WIDTH - width_of(&label) / 2.0), TOP - 10.0], &label);
+        }
+        for (node, top) in Vec::from_iter(self.lanes.iter().map(|lane| (lane.node, lane.top))) {
+            self.shapes += &format!("<path class='grid' d='M0 {top}H{WIDTH}'/>");
+            let name = node.map_or("network", |node| self.cluster.name_of(node));
+            self.text("name", [6.0, top + ROW], &shortened(name, 11));
         }
     }
 
     fn draw_fault(&mut self, fault: &Fault, times: &Range<Time>) {
-        if !self.overlaps(times) {
-            return;
-        }
         let node = if fault.links().is_none() { fault.nodes().first().copied() } else { None };
-        let Some(top) = self.y(node) else { return };
-        // Faults of different kinds may overlap.
-        let (class, row) = match fault {
-            Fault::Partition(_) => ("partition", 0.0),
-            Fault::Crash(_) => ("down", 0.0),
-            Fault::PowerLoss(_) => ("down", 1.0),
-            Fault::Loss(_) | Fault::ClockSkew { .. } | Fault::ClockJump { .. } => ("other", 1.0),
-            Fault::Reset(_) => ("other", 0.0),
-            Fault::SlowLink { .. } | Fault::Hold { .. } | Fault::HoldData(_) => ("pause", 1.0),
-            Fault::Pause(_) => ("pause", 2.0),
-            Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
-            Fault::Command { .. } | Fault::Stop(_) => ("pause", 0.0),
-            Fault::DiskError(_) | Fault::DiskErrorWithoutRestart(_) => ("other", 0.0),
+        let class = match fault {
+            Fault::Partition(_) => "partition",
+            Fault::Crash(_) | Fault::PowerLoss(_) => "down",
+            Fault::SlowLink { .. } | Fault::Hold { .. } | Fault::HoldData(_) => "pause",
+            Fault::Pause(_) | Fault::Command { .. } | Fault::Stop(_) => "pause",
+            _ => "other",
         };
         let description = fault.description(self.cluster);
         let title =
             format!("{} to {}: {description}", time::shown(times.start), time::shown(times.end));
-        // A partition covers the lanes of its smaller side, and any other network fault all lanes.
-        let side =
-            Vec::from_iter(fault.smaller_side().into_iter().filter_map(|it| self.y(Some(it))));
-        let covers_all = node.is_none() && !matches!(fault, Fault::Partition(_));
-        let height = if covers_all { self.bottom() - top } else { LANE };
-        for top in [top].into_iter().chain(side) {
-            self.rectangle(class, times, [top, height], &title);
+        // A partition also covers the lanes of its smaller side.
+        for covered in [node].into_iter().chain(fault.smaller_side().into_iter().map(Some)) {
+            if let Some(&Lane { top, height, .. }) = self.lane(covered) {
+                self.rectangle(class, times, [top, height], &title);
+            }
         }
-        // The name of a node's fault is short, and may go beyond its band.
-        let width = if node.is_some() { WIDTH } else { self.x(times.end) };
-        let room = ((width - self.x(times.start) - 6.0) / LETTER) as usize;
         let label = match *fault {
             Fault::Command { index, .. } => self.cluster.tasks.faults[index].name.clone(),
             Fault::Partition(ref links) => faults::sides(links, self.cluster),
@@ -148,42 +161,66 @@ impl Timeline<'_> {
             _ if node.is_some() => name_of(&fault.kind()),
             _ => description,
         };
-        if room > 3 {
-            let place = [self.x(times.start) + 4.0, top + 13.0 + 14.0 * row];
-            let label = shortened(&label, room);
-            self.labels
-                .push((place[0]..place[0] + LETTER * label.chars().count() as f64, place[1]));
-            self.text("fault", place, &label);
+        self.label("fault", node, times.start, &label);
+    }
+
+    fn draw_leader(&mut self, &Leadership { node, begin, end }: &Leadership) {
+        let Some(top) = self.bars_of(node) else { return };
+        let name = self.cluster.name_of(node);
+        let title = format!("from {} on, {name} is the latest leader", time::shown(begin));
+        self.rectangle("leader", &(begin..end), [top, LEADER_BAR], &title);
+        self.label("leads", Some(node), begin, "leader");
+    }
+
+    /// Marks the `lines` of a server's log. Lines that would overlap share a mark, whose text
+    /// appears below the lanes while the mark has the pointer or the focus.
+    fn draw_log(&mut self, class: &str, node: usize, lines: &[&LogLine]) {
+        let Some(top) = self.bars_of(node) else { return };
+        let slot = |line: &LogLine| (self.axis.x(line.time) / MARK_DISTANCE) as u64;
+        for group in Vec::from_iter(lines.chunk_by(|one, next| slot(one) == slot(next))) {
+            let name = self.cluster.name_of(node);
+            let text = |line: &&LogLine| {
+                shortened(&format!("{}  {name} | {}", time::shown(line.time), line.text), 175)
+            };
+            let mut texts = Vec::from_iter(group.iter().take(LINES_OF_MARK).map(text));
+            if let more @ 1.. = group.len().saturating_sub(LINES_OF_MARK) {
+                texts.push(format!("and {}", counted(more, "further line")));
+            }
+            self.shapes += "<g class='mark' tabindex='0'>";
+            let time = group[0].time;
+            self.rectangle(class, &(time..time), [top + LEADER_BAR + 2.0, BAR], &texts.join("\n"));
+            for (row, text) in (1..).zip(&texts) {
+                let y = self.bottom() + ROW * f64::from(row);
+                self.shapes += &format!("<text x='6' y='{y}'>{}</text>", escaped(text));
+            }
+            self.shapes += "</g>";
         }
     }
 
-    /// Marks the `lines` of a server's log at the bottom of its lane. Lines that would overlap
-    /// share a mark.
-    fn draw_log(&mut self, node: usize, mut lines: Vec<&LogLine>) {
-        let Some(top) = self.y(Some(node)) else { return };
-        lines.retain(|line| self.period.contains(&line.time));
-        let slot = |line: &LogLine| (self.x(line.time) / MARK_DISTANCE) as u64;
-        for group in Vec::from_iter(lines.chunk_by(|one, next| slot(one) == slot(next))) {
-            let text = |line: &&LogLine| {
-                format!("{}  {}", time::shown(line.time), shortened(&line.text, 160))
-            };
-            let mut title = Vec::from_iter(group.iter().take(LINES_OF_MARK).map(text));
-            let more = group.len().saturating_sub(LINES_OF_MARK);
-            if more > 0 {
-                title.push(format!("and {}", counted(more, "further line")));
+    /// Draws the data that a server sends over the link of `volume`, in the `row` of its lane.
+    fn draw_volume(&mut self, row: usize, Volume { link: [from, to], bursts }: &Volume) {
+        let Some(top) = self.bars_of(*from) else { return };
+        let base = top + LEADER_BAR + 2.0 + BAR * (row + 2) as f64;
+        let name = format!("to {}", shortened(self.cluster.name_of(*to), 8));
+        self.text("link", [12.0, base - 1.0], &name);
+        let parts: [(&str, fn(&Burst) -> u64); 2] =
+            [("delivered", |it| it.delivered), ("undelivered", |it| it.undelivered)];
+        for (class, bytes_of) in parts {
+            let mut path = String::new();
+            for burst in bursts.iter().filter(|burst| bytes_of(burst) > 0) {
+                let height =
+                    f64::from(bytes_of(burst).ilog2().saturating_sub(4)).clamp(2.0, BAR - 1.0);
+                path += &format!("M{:.1} {base}v-{height}", self.axis.x(burst.time));
             }
-            let time = group[0].time;
-            self.rectangle("log", &(time..time), [top + LANE - MARK, MARK], &title.join("\n"));
+            if !path.is_empty() {
+                self.shapes += &format!("<path class='{class}' d='{path}'/>");
+            }
         }
     }
 
     fn draw_call(&mut self, call: &Call, is_core: bool, end_of_run: Time) {
-        let times =
-            call.invoked.time..call.end.as_ref().map_or(end_of_run, |end| end.timestamp.time);
-        if !self.overlaps(&times) {
-            return;
-        }
-        let Some(top) = self.y(Some(call.client)) else { return };
+        let end = call.end.as_ref().map_or(end_of_run, |end| end.timestamp.time);
+        let Some(top) = self.bars_of(call.client) else { return };
         let class = match call.outcome() {
             _ if is_core => "core",
             Outcome::Ok => "ok",
@@ -191,42 +228,22 @@ impl Timeline<'_> {
             Outcome::Unknown => "unknown",
         };
         let title = listing::call(self.cluster, call);
-        self.rectangle(class, &times, [top + (LANE - BAR) / 2.0, BAR], &title);
+        self.rectangle(class, &(call.invoked.time..end), [top, BAR], &title);
     }
 
-    /// Writes a label that begins at `x`, above or below the bars of the lane at `top`, if there is
-    /// room.
-    fn label(&mut self, class: &str, [x, top]: [f64; 2], text: &str) {
-        let label = shortened(text, 48);
-        let width = LETTER * label.chars().count() as f64;
-        let x = x.min(WIDTH - width);
-        let is_free = |y: &f64| {
-            !self
-                .labels
-                .iter()
-                .any(|(used, at)| (at - y).abs() < BAR && used.start < x + width && x < used.end)
-        };
-        if let Some(y) = [top + 13.0, top + LANE - 5.0].into_iter().find(is_free) {
-            self.labels.push((x..x + width + LETTER, y));
-            self.text(class, [x, y], &label);
-        }
-    }
-
-    /// Labels the calls of the violation.
-    fn label_core(&mut self, core: &[&Call]) {
-        let period = self.period.clone();
-        for call in core.iter().filter(|call| period.contains(&call.invoked.time)) {
-            let Some(top) = self.y(Some(call.client)) else { continue };
-            self.label("label", [self.x(call.invoked.time), top], &listing::operation(call));
-        }
+    /// Draws a line across all lanes at the end of `call`, and labels that with `what` happens.
+    fn draw_moment(&mut self, call: &Call, what: &str) {
+        let x = self.axis.x(call.last_time());
+        self.shapes += &format!("<path class='moment' d='M{x:.1} {TOP}V{}'/>", self.bottom());
+        self.label("label", Some(call.client), call.last_time(), what);
     }
 
     /// Draws an arrow for each message, stall and reset among `events`.
-    fn draw_traffic(&mut self, mut events: Vec<WireEvent>) {
-        events.retain(|it| {
-            self.period.contains(&it.time)
-                && !matches!(it.kind, Kind::Connects { .. } | Kind::Closes)
-        });
+    fn draw_arrows(&mut self, mut events: Vec<WireEvent>, interest: &[Range<Time>]) {
+        events.retain(|it| !matches!(it.kind, Kind::Connects { .. } | Kind::Closes));
+        if events.len() > ARROWS_MAX {
+            events.retain(|it| interest.iter().any(|period| period.contains(&it.time)));
+        }
         if events.len() > ARROWS_MAX {
             events.retain(|it| it.link.iter().any(|node| self.cluster.clients().contains(node)));
         }
@@ -235,69 +252,149 @@ impl Timeline<'_> {
         }
         // The messages nearest to the violation get the room for their labels first.
         for event in events.iter().rev() {
-            let [Some(from), Some(to)] = event.link.map(|it| self.y(Some(it))) else { continue };
+            let [Some(from), Some(to)] = event.link.map(|it| self.bars_of(it)) else { continue };
             let class = match event.kind {
                 Kind::Sends { is_lost: false, .. } | Kind::Resumes => "message",
                 _ => "trouble",
             };
-            let x = self.x(event.time);
+            let x = self.axis.x(event.time);
             let head = 6_f64.copysign(to - from);
             let title = format!("{}  {}", time::shown(event.time), event.description(self.cluster));
-            self.body += &format!(
+            self.shapes += &format!(
                 "<path class='{class}' d='M{x:.1} {}V{}m-3 {back}l3 {head}l3 {back}'>\
                  <title>{}</title></path>",
-                from + LANE / 2.0,
-                to + LANE / 2.0 - head,
+                from + BAR / 2.0,
+                to + BAR / 2.0 - head,
                 escaped(&title),
                 back = -head,
             );
             if let Kind::Sends { line, .. } = &event.kind {
-                self.label("sent", [x + 5.0, from], line);
+                self.label("sent", Some(event.link[0]), event.time, line);
+            }
+        }
+    }
+
+    /// Draws the faults, the exits and the panics of `trace`.
+    fn draw_events(&mut self, Trace { run, .. }: &Trace) {
+        for (index, timed) in run.events.iter().enumerate() {
+            let begin = timed.timestamp.time;
+            let (node, class) = match &timed.event {
+                Event::FaultBegins(fault) => {
+                    let end = run.end_of_fault(index).map_or(run.end, |end| end.time);
+                    self.draw_fault(fault, &(begin..end));
+                    continue;
+                }
+                Event::Exit { node, .. } if run.failed_node != Some(*node) => (*node, "failed"),
+                Event::Exit { node, .. }
+                | Event::Panic { node, .. }
+                | Event::AssertionFails { node, .. } => (*node, "core"),
+                _ => continue,
+            };
+            if let Some(&Lane { top, height, .. }) = self.lane(Some(node)) {
+                let text = listing::event(self.cluster, timed).unwrap_or_default();
+                self.rectangle(class, &(begin..begin), [top, height], &text);
             }
         }
     }
 }
 
-pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
-    let nodes = cluster.servers().chain(trace.plan.extra.clients.iter().copied());
-    let lanes = [None].into_iter().chain(nodes.map(Some)).collect();
-    let mut timeline = Timeline { cluster, period, lanes, body: String::new(), labels: Vec::new() };
-    let run = &trace.run;
-    timeline.draw_grid();
-    for (index, timed) in run.events.iter().enumerate() {
-        let begin = timed.timestamp.time;
-        match &timed.event {
-            Event::FaultBegins(fault) => {
-                let end = run.end_of_fault(index).map_or(run.end, |end| end.time);
-                timeline.draw_fault(fault, &(begin..end));
-            }
-            Event::Exit { node, how, .. } if timeline.period.contains(&begin) => {
-                let Some(top) = timeline.y(Some(*node)) else { continue };
-                let class = if run.failed_node == Some(*node) { "core" } else { "failed" };
-                timeline.rectangle(class, &(begin..begin), [top, LANE], how);
-            }
-            Event::Panic { node, .. } | Event::AssertionFails { node, .. }
-                if timeline.period.contains(&begin) =>
-            {
-                let Some(top) = timeline.y(Some(*node)) else { continue };
-                let text = listing::event(cluster, timed).unwrap_or_default();
-                timeline.rectangle("core", &(begin..begin), [top, LANE], &text);
-            }
-            _ => {}
-        }
+/// The periods around the calls of the violation, or else the last second of a run that fails.
+fn periods_of_interest(trace: &Trace) -> Vec<Range<Time>> {
+    let around = |index: &usize| {
+        let call = &trace.run.calls[*index];
+        let margin = if call.is_final() { 10 * MILLISECOND } else { SECOND };
+        call.invoked.time.saturating_sub(margin)..call.last_time() + margin
+    };
+    let mut periods = Vec::from_iter(trace.core().iter().map(around));
+    if periods.is_empty() && trace.property().is_some() {
+        periods.push(trace.run.end.saturating_sub(SECOND)..trace.run.end);
     }
-    cluster.servers().for_each(|server| timeline.draw_log(server, run.log_of(server)));
+    periods
+}
+
+/// The times at which something happens that a reader looks for.
+fn landmarks(trace: &Trace, leaders: &[Leadership], arrows: &[WireEvent]) -> BTreeSet<Time> {
+    let run = &trace.run;
+    let mut times = BTreeSet::new();
+    let events = run.events.iter().filter(|timed| !matches!(timed.event, Event::Switch { .. }));
+    times.extend(events.map(|timed| timed.timestamp.time));
+    let core = trace.core().iter().map(|index| &run.calls[*index]);
+    times.extend(core.flat_map(|call| [call.invoked.time, call.last_time()]));
+    times.extend(leaders.iter().map(|leader| leader.begin));
+    times.extend(run.unusual_lines().map(|line| line.time));
+    if arrows.len() <= ARROWS_MAX {
+        times.extend(arrows.iter().map(|event| event.time));
+    }
+    times
+}
+
+/// The lanes of the network, the servers and the clients. A server's has a row for each of its
+/// links among `volumes`.
+fn lanes(cluster: &Cluster, trace: &Trace, volumes: &[Volume]) -> Vec<Lane> {
+    let mut lanes = vec![Lane { node: None, top: TOP, height: LABELS }];
+    let mut top = TOP + LABELS;
+    for node in cluster.servers().chain(trace.plan.extra.clients.iter().copied()) {
+        let links = volumes.iter().filter(|volume| volume.link[0] == node).count();
+        let leader = if cluster.servers().contains(&node) { LEADER_BAR + 2.0 } else { 0.0 };
+        let height = LABELS + leader + BAR * (1 + links) as f64 + 4.0;
+        lanes.push(Lane { node: Some(node), top, height });
+        top += height;
+    }
+    lanes
+}
+
+pub fn svg(cluster: &Cluster, trace: &Trace) -> String {
+    let run = &trace.run;
+    let Capture { mut events, mut volumes, .. } = run.traffic.capture();
+    let is_among_servers = |link: &Link| link.iter().all(|node| cluster.servers().contains(node));
+    volumes.retain(|volume| is_among_servers(&volume.link));
+    let leaders = clues::leaders(cluster, run);
+    let interest = periods_of_interest(trace);
     let core = Vec::from_iter(trace.core().iter().map(|call| &run.calls[*call]));
-    let others = run
-        .calls
-        .iter()
-        .filter(|it| timeline.overlaps(&(it.invoked.time..it.last_time())) || it.end.is_none());
-    let others = Vec::from_iter(others);
-    for call in others.iter().step_by(1 + others.len() / CALLS_MAX) {
+    // The bar of a call on an object says what its messages would.
+    events.retain(|event| {
+        let is_of = |call: &&Call| {
+            event.link.contains(&call.client)
+                && (call.invoked.time..=call.last_time()).contains(&event.time)
+        };
+        cluster.object.is_none() || is_among_servers(&event.link) || core.iter().any(is_of)
+    });
+    let landmarks = landmarks(trace, &leaders, &events);
+    let mut timeline = Timeline {
+        cluster,
+        axis: Axis::new(landmarks, run.end + MILLISECOND, &interest, LEFT..WIDTH - 10.0),
+        lanes: lanes(cluster, trace, &volumes),
+        shapes: String::new(),
+        texts: String::new(),
+        labels: Vec::new(),
+    };
+    timeline.draw_grid();
+    if let Some(MissedValue { write, read }) = clues::missed_value(run, trace.core()) {
+        let value = &write.request["value"];
+        timeline.draw_moment(write, &format!("{value} is acknowledged"));
+        timeline.draw_moment(read, &format!("{value} is missed"));
+    }
+    for call in &core {
+        timeline.label("label", Some(call.client), call.invoked.time, &listing::operation(call));
+    }
+    timeline.draw_events(trace);
+    leaders.iter().for_each(|leader| timeline.draw_leader(leader));
+    for server in cluster.servers() {
+        let unusual = Vec::from_iter(run.unusual_lines().filter(|line| line.node == server));
+        timeline.draw_log("log", server, &run.log_of(server));
+        timeline.draw_log("unusual", server, &unusual);
+        for line in unusual {
+            timeline.label("rare", Some(server), line.time, &line.text);
+        }
+        let links = volumes.iter().filter(|volume| volume.link[0] == server);
+        links.enumerate().for_each(|(row, volume)| timeline.draw_volume(row, volume));
+    }
+    for call in run.calls.iter().step_by(1 + run.calls.len() / CALLS_MAX) {
         timeline.draw_call(call, false, run.end);
     }
     core.iter().for_each(|call| timeline.draw_call(call, true, run.end));
-    timeline.label_core(&core);
-    timeline.draw_traffic(run.traffic.capture().events);
-    markup::svg((WIDTH as usize, timeline.bottom() as usize + 2), "timeline", STYLE, &timeline.body)
+    timeline.draw_arrows(events, &interest);
+    let height = timeline.bottom() + ROW * (LINES_OF_MARK + 1) as f64 + 6.0;
+    let body = timeline.shapes + &timeline.texts;
+    markup::svg((WIDTH as usize, height as usize), "timeline", STYLE, &body)
 }

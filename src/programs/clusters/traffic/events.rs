@@ -7,6 +7,7 @@ use seedbed_supervisor::network::{Payload, Segment};
 use serde::{Deserialize, Serialize};
 
 use super::first_line::first_line;
+use super::volume::{self, Volume};
 use super::{Fate, Sent};
 use crate::clusters::cluster::Cluster;
 use crate::clusters::targets::Link;
@@ -177,6 +178,9 @@ pub struct Capture {
     pub events: Vec<WireEvent>,
     /// Whether the run has had more traffic than is kept.
     pub is_partial: bool,
+    /// The data that each link has carried. An older trace has none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<Volume>,
 }
 
 impl Capture {
@@ -209,6 +213,10 @@ impl Capture {
             }
         }
         let omitted = events.len().saturating_sub(EVENTS_MAX);
-        Capture { events: events.split_off(omitted), is_partial: is_partial || omitted > 0 }
+        Capture {
+            events: events.split_off(omitted),
+            is_partial: is_partial || omitted > 0,
+            volumes: volume::of(packets),
+        }
     }
 }

@@ -9,7 +9,10 @@ use super::{Driver, Error, Outcome, Task};
 use crate::harness::aim::{AimedFault, Hit};
 use crate::harness::campaign::Seeds;
 use crate::harness::show::Show;
-use crate::harness::test::Trace;
+use crate::harness::test::{PlanOf, Trace};
+
+/// The number of other schedules under which an aimed fault may show that a failure needs it.
+const CONTROL_SCHEDULES: u64 = 3;
 
 /// The failures that violate one property after a fault at one point.
 pub struct Group<T: Show> {
@@ -74,14 +77,32 @@ impl<T: Show> Driver<'_, T> {
 
     /// The last aimed fault of `trace` without which its property is not violated; `None` if the
     /// failure needs none. A run that is not fully shrunk may have later ones.
+    ///
+    /// Without any fault, the random faults after it meet another run, which may pass by chance. So
+    /// such a fault counts only if the failure also comes with it under other schedules.
     fn last_needed_fault(&self, trace: &Trace<T>) -> Result<Option<AimedFault>, String> {
         let mut plan = trace.plan.clone();
-        while let Some(fault) = plan.aims.faults.pop() {
-            if Trace::record(self.test, self.programs, &plan)?.property() != trace.property() {
+        let fails = |plan: &PlanOf<T>, offset: u64| {
+            let plan = plan.with(|plan| plan.seed = plan.seed.wrapping_add(offset));
+            let other = Trace::record(self.test, self.programs, &plan)?;
+            Ok::<_, String>(other.property() == trace.property())
+        };
+        loop {
+            let with_fault = plan.clone();
+            let Some(fault) = plan.aims.faults.pop() else { return Ok(None) };
+            if fails(&plan, 0)? {
+                continue;
+            }
+            if plan.faults.iter().all(|later| Some(later.begin) < fault.from) {
                 return Ok(Some(fault));
             }
+            for offset in 1..=CONTROL_SCHEDULES {
+                if fails(&with_fault, offset)? && !fails(&plan, offset)? {
+                    return Ok(Some(fault));
+                }
+            }
+            return Ok(None);
         }
-        Ok(None)
     }
 
     /// Puts the failure of `outcome` into one of the `groups`, and returns that group if it is new.

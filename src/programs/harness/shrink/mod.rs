@@ -110,6 +110,9 @@ pub fn shrink<T: Test>(
     passes::run_all(&mut shrinker);
     let tried = shrinker.tried;
     let gave_up = !shrinker.has_budget();
+    if let Some(usual) = shrinker.usual_log_lines {
+        T::mark_unusual_log_lines(&mut trace.run, &usual);
+    }
     test.finish_shrinking(programs, trace, &old);
     Ok(Shrinking { before: old.size, after: T::size(trace), tried, gave_up })
 }

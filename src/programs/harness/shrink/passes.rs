@@ -28,6 +28,8 @@ const SKIPS_TRIED: u32 = 4;
 /// Runs all passes.
 pub fn run_all<T: Test>(shrinker: &mut Shrinker<'_, T>) {
     try_own(shrinker, OwnPass::Cut);
+    try_own(shrinker, OwnPass::LaterFaults);
+    while try_own(shrinker, OwnPass::ManyFaults) {}
     keep_needed_preemptions(shrinker);
     try_own(shrinker, OwnPass::Core);
     remove_parts(shrinker, false);

@@ -1,5 +1,7 @@
 //! Runs the candidates of the shrinking passes, and keeps the best trace and the budget.
 
+use std::collections::BTreeSet;
+
 use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
 use seedbed_support::progress::Progress;
@@ -36,6 +38,8 @@ pub struct Shrinker<'a, T: Test> {
     budget: Budget<'a>,
     /// The number of candidates that were run.
     pub tried: u64,
+    /// The kinds of the lines that passing candidates have logged; `None` until one has passed.
+    pub usual_log_lines: Option<BTreeSet<u64>>,
 }
 
 impl<'a, T: Test> Shrinker<'a, T> {
@@ -45,7 +49,7 @@ impl<'a, T: Test> Shrinker<'a, T> {
         best: &'a mut Trace<T>,
         budget: Budget<'a>,
     ) -> Shrinker<'a, T> {
-        Shrinker { test, programs, best, budget, tried: 0 }
+        Shrinker { test, programs, best, budget, tried: 0, usual_log_lines: None }
     }
 
     pub fn has_budget(&self) -> bool {
@@ -101,6 +105,10 @@ impl<'a, T: Test> Shrinker<'a, T> {
         let work = candidate.as_ref().map_or(self.best.work, |trace| trace.work);
         self.budget.steps = self.budget.steps.saturating_sub(work);
         let Some(candidate) = candidate else { return false };
+        if !candidate.has_failed() {
+            let usual = self.usual_log_lines.get_or_insert_default();
+            usual.extend(T::kinds_of_log_lines(&candidate.run));
+        }
         if candidate.property() != self.best.property() || !T::is_better(&candidate, self.best) {
             return false;
         }

@@ -1,0 +1,119 @@
+//! What leads a reader from a violation to its cause: the value that a read has missed, the changes
+//! of leader, and the lines of the logs that no passing run has.
+
+use std::collections::BTreeSet;
+
+use seedbed_support::digest::digest_of;
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::run::{Call, Event, LogLine, Run};
+use super::tasks::{Leader, Search};
+use crate::harness::time::Time;
+
+/// An acknowledged write, and a later read that does not show it.
+pub struct MissedValue<'a> {
+    pub write: &'a Call,
+    pub read: &'a Call,
+}
+
+/// Whether `read` has begun after `write` was acknowledged, and lacks its value.
+fn misses(read: &Call, write: &Call) -> bool {
+    let Some(result) = read.result().filter(|_| read.is_read()) else { return false };
+    let written = &write.request["value"];
+    let lacks_value = match (write.function(), result) {
+        ("add", Value::Array(elements)) => !elements.contains(written),
+        ("write", _) => read.request["key"] == write.request["key"] && result != written,
+        _ => false,
+    };
+    lacks_value && write.has_succeeded() && write.last_time() <= read.invoked.time
+}
+
+/// The last write among the calls of a violation, which are those at `core`, that a read misses.
+pub fn missed_value<'a>(run: &'a Run, core: &[usize]) -> Option<MissedValue<'a>> {
+    let calls = || core.iter().map(|index| &run.calls[*index]);
+    let pair = |write| Some(MissedValue { write, read: calls().rfind(|it| misses(it, write))? });
+    calls().filter_map(pair).max_by_key(|missed| missed.write.last_time())
+}
+
+/// Whether `line` says that its server has become the leader.
+pub fn claims_leadership(cluster: &Cluster, line: &LogLine) -> bool {
+    let Some(Leader { search: Search::Log(texts), .. }) = &cluster.tasks.leader else {
+        return false;
+    };
+    texts.get(line.node).is_some_and(|text| line.text.contains(text))
+}
+
+/// The time for which one server was the last that is known to have become the leader.
+pub struct Leadership {
+    pub node: usize,
+    pub begin: Time,
+    /// When the next one is known, or the server's process ends. A server may not notice the first.
+    pub end: Time,
+}
+
+/// The leaders of a run in their order, as far as the test says how to tell them.
+pub fn leaders(cluster: &Cluster, run: &Run) -> Vec<Leadership> {
+    let logged = run.logs.iter().filter(|line| claims_leadership(cluster, line));
+    let mut changes = Vec::from_iter(logged.map(|line| (line.time, line.node)));
+    if changes.is_empty() {
+        changes.extend(run.events.iter().filter_map(|timed| match timed.event {
+            Event::Leader { node } => Some((timed.timestamp.time, node)),
+            _ => None,
+        }));
+    }
+    let leadership = |(index, &(begin, node)): (usize, &(Time, usize))| {
+        let death = run.events.iter().find(|timed| {
+            let is_death = match &timed.event {
+                Event::FaultBegins(fault) => fault.kills() && fault.nodes().contains(&node),
+                event => matches!(event, Event::Exit { node: exited, .. } if *exited == node),
+            };
+            is_death && timed.timestamp.time >= begin
+        });
+        let next = changes.get(index + 1).map_or(run.end, |(time, _)| *time);
+        Leadership { node, begin, end: death.map_or(next, |it| it.timestamp.time.min(next)) }
+    };
+    changes.iter().enumerate().map(leadership).collect()
+}
+
+/// The kind of a line of a log: a digest of its words without digits, which leaves out times,
+/// numbers, addresses and most ids.
+pub fn kind_of(line: &LogLine) -> u64 {
+    let words = line.text.split(|it: char| !it.is_alphanumeric());
+    let is_kept = |word: &&str| !word.is_empty() && !word.contains(|it: char| it.is_numeric());
+    digest_of(&Vec::from_iter(words.filter(is_kept)))
+}
+
+/// The indices of the first lines of `run` whose kinds are not among the `usual` ones.
+pub fn unusual_lines(run: &Run, usual: &BTreeSet<u64>) -> Vec<usize> {
+    const LINES_MAX: usize = 20;
+    let mut seen = BTreeSet::new();
+    let is_new = |index: &usize| {
+        let kind = kind_of(&run.logs[*index]);
+        !usual.contains(&kind) && seen.insert(kind)
+    };
+    (0..run.logs.len()).filter(is_new).take(LINES_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run_with(texts: &[&str]) -> Run {
+        let line = |text: &&str| LogLine { time: 0, node: 0, text: text.to_string(), after: None };
+        Run { logs: texts.iter().map(line).collect(), ..Run::default() }
+    }
+
+    #[test]
+    fn a_line_is_unusual_for_its_words_and_not_for_its_numbers_or_ids() {
+        let passing = run_with(&["12:00:01 s1 votes for 8e9e05c5 in term 2"]);
+        let usual = BTreeSet::from_iter(passing.logs.iter().map(kind_of));
+        let failing = run_with(&[
+            "12:00:07 s3 votes for 91bc3c39 in term 10",
+            "12:00:08 s3 drops 4 entries",
+            "12:00:09 s2 drops 7 entries",
+            "12:00:09 s2 votes twice",
+        ]);
+        assert_eq!(unusual_lines(&failing, &usual), [1, 3]);
+    }
+}
