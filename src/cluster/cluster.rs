@@ -118,7 +118,7 @@ impl Cluster {
     ///
     /// A client gets each operation with the [`Reply`](crate::Reply) for its response. After the
     /// recovery, each client repeats the last 32 distinct read-only operations of the load, and
-    /// makes one new call.
+    /// makes one new update.
     ///
     /// # Panics
     /// If the cluster has a client already.

@@ -47,10 +47,17 @@ impl Script {
     ) -> Wait<T> {
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
+        let is_for_values = matches!(awaited, Awaited::Values);
         self.act(Action::Wait { id, nodes, awaited, timeout });
-        let accept = move |value: serde_json::Value| match T::deserialize(&value) {
-            Ok(typed) => Some(typed).filter(&mut condition),
-            Err(error) => panic!("the script can't read the published value {value}: {error}"),
+        let accept = move |value: serde_json::Value| {
+            let typed = T::deserialize(&value).unwrap_or_else(|error| {
+                panic!("the script can't read the published value {value}: {error}")
+            });
+            let is_accepted = condition(&typed);
+            if is_accepted && is_for_values {
+                self.act(Action::EndWait(id));
+            }
+            is_accepted.then_some(typed)
         };
         Wait { id, accept: Box::new(accept) }
     }

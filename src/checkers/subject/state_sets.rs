@@ -6,6 +6,7 @@
 
 use std::cmp::Ordering;
 
+use seedbed_histories::object::assert_few_states;
 use seedbed_support::interner::Interner;
 use seedbed_support::sorting::CompactSort;
 
@@ -61,6 +62,7 @@ impl States for StateSets<'_> {
         }
         next.compact_sort();
         next.dedup();
+        assert_few_states(next.len());
         let response = if next.is_empty() { NONE } else { ret };
         (self.sets.id(next), response)
     }

@@ -225,3 +225,45 @@ fn a_model_of_reads_and_writes_is_vacuous_for_such_an_object() {
 fn an_unknown_model_is_refused() {
     service(Hall(SEATS), true).model("linearisable").simulate(0..1).assert_holds();
 }
+
+/// A service that serves no booking from its start with this `number` on, which counts from 1.
+fn read_only_from(number: usize) -> Cluster<Own<Hall>> {
+    let main = async move |node| {
+        let starts: usize = crate::service::count(true).parse().unwrap();
+        let seats = Arc::new(Mutex::new(Seats::new()));
+        serve(node, move |line| match serde_json::from_str(line).unwrap() {
+            Request::Book { .. } if starts >= number => "refused".to_owned(),
+            // No seat is ever free, so a crash loses nothing.
+            request => serde_json::json!(answer(&Hall(0), &mut seats.lock().unwrap(), &request))
+                .to_string(),
+        })
+        .await
+    };
+    let cluster = short().preemptions(false).faults([Fault::Crash]).spare_point("all");
+    cluster.servers(["s1"], PORT, main).history_of(Hall(0), draw_request).clients(
+        1,
+        async |mut client| {
+            while let Some((request, reply)) = client.next().await {
+                match ask(&serde_json::to_string(&request).unwrap())
+                    .await
+                    .map(|it| serde_json::from_str(&it))
+                {
+                    Some(Ok(response)) => reply.returns(response),
+                    _ => reply.fail("refused"),
+                }
+            }
+        },
+    )
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_service_that_only_serves_reads_does_not_pass() {
+    read_only_from(usize::MAX).simulate(0..4).assert_holds();
+    for number in [1, 2] {
+        assert_ne!(
+            read_only_from(number).simulate(0..4).verdict(),
+            seedbed_cluster::Verdict::Holds
+        );
+    }
+}

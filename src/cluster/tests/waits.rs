@@ -37,7 +37,7 @@ fn a_wait_sees_what_follows_its_beginning_while_other_tasks_run() {
         ask_at("b", "early").await.unwrap();
         let early = script.wait_for_log(["a", "b"], "early", SECOND);
         let of_a = script.wait_for_log(["a"], "late", SECOND);
-        let late = script.wait_for_log(["a", "b"], "late", SECOND);
+        let late = script.wait_for_log(["a", "b"], "late", Duration::MAX);
         let begin = Instant::now();
         let request = tokio::spawn(ask_at("b", "late"));
         let seen = late.await.unwrap();
@@ -95,6 +95,17 @@ fn held_data_outlives_a_crash_of_its_sender() {
         assert!(!request.is_finished());
         script.release("a", Script::NAME);
         assert_eq!(request.await.unwrap().as_deref(), Some("1"));
+        ask_at("b", "").await.unwrap();
+    });
+}
+
+#[test]
+fn a_hold_delays_no_refusal_of_a_connection() {
+    check(async |script| {
+        script.hold("a", Script::NAME);
+        script.crash("a");
+        let begin = Instant::now();
+        assert!(ask_within("a", "", 10_000).await.is_none() && begin.elapsed() < SECOND / 5);
         ask_at("b", "").await.unwrap();
     });
 }

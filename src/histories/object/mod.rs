@@ -61,6 +61,7 @@ pub use whole_set::WholeSet;
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use seedbed_support::sorting::CompactSort;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -124,6 +125,17 @@ pub fn is_nondeterministic<O: Object>(object: &O, initial: &O::State, op: &O::Op
     object.next_states(initial, op, None).is_some()
 }
 
+/// Refuses a `count` of possible states with which a check would take too long.
+#[doc(hidden)]
+pub fn assert_few_states(count: usize) {
+    const STATES_MAX: usize = 100_000;
+    assert!(
+        count <= STATES_MAX,
+        "the object may be in more than {STATES_MAX} states at once: give `next_states` fewer \
+         choices, or let `part` name independent parts"
+    );
+}
+
 /// Replaces the possible `states` of an object by those that may follow a call. None is left if its
 /// response is illegal. Returns a response that [`Object::apply`] has given in place of `ret`.
 #[doc(hidden)]
@@ -143,11 +155,12 @@ pub fn advance<O: Object>(
             other_response = Some(response);
             Vec::new()
         });
-        for successor in successors {
-            if !states.contains(&successor) {
-                states.push(successor);
-            }
-        }
+        states.extend(successors);
+    }
+    if states.len() > 1 {
+        states.compact_sort();
+        states.dedup();
+        assert_few_states(states.len());
     }
     other_response
 }
@@ -182,6 +195,7 @@ pub trait Object: Clone + Debug + Send + Sync + 'static {
     /// The default, `None`, says that [`apply`](Object::apply) has the only outcome. An operation
     /// must give `None` either in all states or in none. Linearizability and sequential consistency
     /// obey this method. The other models are not applicable to a history with such an operation.
+    /// A check panics if the object may be in more than 100,000 states at once.
     #[doc(alias("nondeterministic", "non-deterministic"))]
     fn next_states(
         &self,

@@ -189,3 +189,37 @@ fn an_operation_that_is_nondeterministic_only_in_some_states_is_refused() {
     let calls = vec![Call::done(0, (), Some(()), 1, 2), Call::done(0, (), Some(()), 3, 4)];
     linearizable(&Inconsistent, &History::new(calls).unwrap(), BUDGET);
 }
+
+/// An object whose every call doubles its possible states.
+#[derive(Clone, Debug)]
+struct Doubling;
+
+impl Object for Doubling {
+    type State = u64;
+    type Op = ();
+    type Ret = ();
+    type Held = ();
+
+    fn init(&self) -> u64 {
+        0
+    }
+
+    fn apply(&self, state: &mut u64, (): &()) {
+        *state *= 2;
+    }
+
+    fn next_states(&self, state: &u64, (): &(), _: Option<&()>) -> Option<Vec<u64>> {
+        Some(vec![2 * state, 2 * state + 1])
+    }
+
+    fn reads(&self, (): &()) -> bool {
+        false
+    }
+}
+
+#[test]
+#[should_panic = "the object may be in more than 100000 states at once"]
+fn too_many_possible_states_are_refused() {
+    let calls = (0..40).map(|number| Call::done(0, (), Some(()), 2 * number, 2 * number + 1));
+    linearizable(&Doubling, &History::new(calls.collect()).unwrap(), BUDGET);
+}

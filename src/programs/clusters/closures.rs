@@ -74,6 +74,8 @@ pub enum Action {
         awaited: Awaited,
         timeout: Duration,
     },
+    /// The script has taken a value of the wait with this id.
+    EndWait(u64),
     /// The run has the outcome with this name.
     Outcome(String),
     Crash(String),

@@ -17,13 +17,24 @@ pub struct MissedValue<'a> {
     pub read: &'a Call,
 }
 
-/// Whether `read` has begun after `write` was acknowledged, and lacks its value.
-fn misses(read: &Call, write: &Call) -> bool {
+/// Whether `read` has begun after `write` was acknowledged in `run`, and shows an earlier state.
+fn misses(run: &Run, read: &Call, write: &Call) -> bool {
     let Some(result) = read.result().filter(|_| read.is_read()) else { return false };
     let written = &write.request["value"];
     let lacks_value = match (write.function(), result) {
         ("add", Value::Array(elements)) => !elements.contains(written),
-        ("write", _) => read.request["key"] == write.request["key"] && result != written,
+        ("write", _) => {
+            let is_of_key = |call: &Call| call.request["key"] == write.request["key"];
+            let is_source = |call: &&Call| {
+                let value = &call.request["value"];
+                is_of_key(call) && !call.is_read() && (value == result || value[1] == *result)
+            };
+            let is_earlier =
+                |call: &Call| call.has_succeeded() && call.last_time() <= write.invoked.time;
+            let mut sources = run.calls.iter().filter(is_source).peekable();
+            is_of_key(read)
+                && (result.is_null() || sources.peek().is_some() && sources.all(is_earlier))
+        }
         _ => false,
     };
     lacks_value && write.has_succeeded() && write.last_time() <= read.invoked.time
@@ -32,12 +43,13 @@ fn misses(read: &Call, write: &Call) -> bool {
 /// The last write among the calls of a violation, which are those at `core`, that a read misses.
 pub fn missed_value<'a>(run: &'a Run, core: &[usize]) -> Option<MissedValue<'a>> {
     let calls = || core.iter().map(|index| &run.calls[*index]);
-    let pair = |write| Some(MissedValue { write, read: calls().rfind(|it| misses(it, write))? });
+    let pair =
+        |write| Some(MissedValue { write, read: calls().rfind(|it| misses(run, it, write))? });
     calls().filter_map(pair).max_by_key(|missed| missed.write.last_time())
 }
 
 /// Whether `line` says that its server has become the leader.
-pub fn claims_leadership(cluster: &Cluster, line: &LogLine) -> bool {
+fn claims_leadership(cluster: &Cluster, line: &LogLine) -> bool {
     let Some(Leader { search: Search::Log(texts), .. }) = &cluster.tasks.leader else {
         return false;
     };
@@ -73,7 +85,22 @@ pub fn leaders(cluster: &Cluster, run: &Run) -> Vec<Leadership> {
         let next = changes.get(index + 1).map_or(run.end, |(time, _)| *time);
         Leadership { node, begin, end: death.map_or(next, |it| it.timestamp.time.min(next)) }
     };
-    changes.iter().enumerate().map(leadership).collect()
+    let mut leaders = Vec::from_iter(changes.iter().enumerate().map(leadership));
+    // A leader may say so again and again.
+    leaders.dedup_by(|next, earlier| {
+        let goes_on = next.node == earlier.node && next.begin == earlier.end;
+        if goes_on {
+            earlier.end = next.end;
+        }
+        goes_on
+    });
+    leaders
+}
+
+/// Whether `line` is the one with which one of the `leaders` begins.
+pub fn begins_leadership(cluster: &Cluster, leaders: &[Leadership], line: &LogLine) -> bool {
+    claims_leadership(cluster, line)
+        && leaders.iter().any(|leader| (leader.node, leader.begin) == (line.node, line.time))
 }
 
 /// The kind of a line of a log: a digest of its words without digits, which leaves out times,
@@ -97,11 +124,33 @@ pub fn unusual_lines(run: &Run, usual: &BTreeSet<u64>) -> Vec<usize> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::clusters::run::{End, Timestamp};
+    use crate::harness::verdict::Outcome;
 
     fn run_with(texts: &[&str]) -> Run {
         let line = |text: &&str| LogLine { time: 0, node: 0, text: text.to_string(), after: None };
         Run { logs: texts.iter().map(line).collect(), ..Run::default() }
+    }
+
+    #[test]
+    fn a_read_misses_a_write_only_if_it_shows_an_earlier_value() {
+        let call = |function: &str, value: Value, [begin, end]: [Time; 2]| {
+            let at = |time| Timestamp { time, position: time };
+            let written = if function == "read" { &Value::Null } else { &value };
+            let request = json!({ "f": function, "key": "k", "value": written });
+            let response = json!({ "value": value });
+            let end = Some(End { timestamp: at(end), outcome: Outcome::Ok, response });
+            Call { client: 0, process: 0, request, invoked: at(begin), end }
+        };
+        let writes = [(1, [0, 1]), (2, [2, 3]), (3, [2, 9])];
+        let calls = writes.map(|(value, times)| call("write", json!(value), times)).into();
+        let run = Run { calls, ..Run::default() };
+        let is_missed = |result| misses(&run, &call("read", result, [4, 5]), &run.calls[1]);
+        let results = [json!(null), json!(1), json!(2), json!(3), json!(7)];
+        assert_eq!(results.map(is_missed), [true, true, false, false, false]);
     }
 
     #[test]

@@ -19,7 +19,7 @@ use super::targets::Link;
 use crate::harness::period::PlannedFault;
 use crate::harness::settings::{Nemesis, name_of};
 
-/// The kinds of fault that can hold messages. A test that has both holds them as the first.
+/// The kinds of fault that can hold messages.
 const HOLD_KINDS: [Nemesis; 2] = [Nemesis::SlowLink, Nemesis::Partition];
 
 /// A fault of a cluster, with the links or the index of the node that it hits.
@@ -151,7 +151,7 @@ impl LeaderFault {
                 }
                 return Some(Fault::Partition(links));
             }
-            LeaderFault::Hold { links, kind } => return links.hold(node, kind, cluster),
+            LeaderFault::Hold { links, kind } => links.hold(node, kind, cluster)?,
             LeaderFault::Pause => Fault::Pause(node),
             LeaderFault::Crash => Fault::Crash(node),
             LeaderFault::PowerLoss => Fault::PowerLoss(node),

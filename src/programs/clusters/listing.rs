@@ -284,12 +284,13 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     }
     let tail = run.failed_node.map_or(Vec::new(), |node| run.log_of(node));
     let tail = &tail[tail.len().saturating_sub(LOG_TAIL)..];
+    let leaders = clues::leaders(cluster, run);
     for (index, line) in run.logs.iter().enumerate() {
         let is_unusual = run.unusual_logs.0.contains(&index);
         let is_listed = full
             || node.is_some()
             || is_unusual
-            || clues::claims_leadership(cluster, line)
+            || clues::begins_leadership(cluster, &leaders, line)
             || tail.iter().any(|last| std::ptr::eq(*last, line));
         if !is_listed || !is_selected(line.node) {
             continue;

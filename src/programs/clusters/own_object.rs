@@ -70,6 +70,13 @@ impl OwnObject {
         request
     }
 
+    /// The first request from this `number` on that is not read-only, if one comes soon.
+    pub(super) fn update(&self, seed: u64, number: u64) -> Value {
+        const DRAWS_MAX: u64 = 1_000;
+        let mut all = (number..number + DRAWS_MAX).map(|number| self.request(seed, number));
+        all.find(|request| !self.is_read(request)).unwrap_or_else(|| self.request(seed, number))
+    }
+
     /// Whether the object still has the operation of a stored `request`.
     pub(super) fn has_operation(&self, request: &Value) -> bool {
         self.0.reads(request).is_some()

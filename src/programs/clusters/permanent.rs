@@ -51,7 +51,9 @@ pub fn add(
     let kinds = Vec::from_iter(settings.nemesis.iter().copied().filter(|kind| kind.kills()));
     let kind = kinds[random.index(kinds.len())];
     let begin = duration / 2 + random.below(duration / 2);
-    faults.retain(|it| it.fault.kind() != kind || it.end.is_some_and(|end| end < begin));
+    // A hold may belong to one of the replaced faults.
+    let is_replaced = |fault: &Fault| fault.kind() == kind || fault.is_hold();
+    faults.retain(|it| !is_replaced(&it.fault) || it.end.is_some_and(|end| end < begin));
     // The servers take turns, so that a few seeds try each of them.
     let turn = (seed - seed / PERIOD) % servers.len() as u64;
     let mut hit = vec![servers.remove(turn as usize)];

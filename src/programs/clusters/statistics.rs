@@ -322,7 +322,9 @@ pub fn of_run(test: &Test, commands: &Commands, trace: &Trace) -> Totals<Statist
             totals.count_fault(fault.kind());
         }
     }
-    let used = Profile::of(&test.cluster, &test.settings, plan.seed).kinds;
+    let mut used = Profile::of(&test.cluster, &test.settings, plan.seed).kinds;
+    // A server that stays down does so whatever the profile.
+    used.extend(plan.faults.iter().filter(|it| it.end.is_none()).map(|it| it.fault.kind()));
     for kind in test.settings.nemesis.iter().filter(|kind| !used.contains(kind)) {
         statistics.runs_without_kind.insert(*kind, 1);
     }

@@ -191,8 +191,16 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     }
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();
     let mut functions: BTreeSet<_> = by_insertion(of_workload);
-    functions.extend(run.calls.iter().map(Call::function));
-    let missing =
-        functions.into_iter().find(|name| !successes().any(|it| it.function() == *name))?;
+    // Nothing reads the final update of an own object, so that is no evidence.
+    let counts = |call: &&Call| test.own_object().is_none() || !call.is_final();
+    if let Some(object) = test.own_object() {
+        let is_update = |call: &Call| !object.is_read(&call.request);
+        if run.calls.iter().any(is_update) && !successes().filter(counts).any(is_update) {
+            return Some(Verdict::vacuous(Skip::TypeNeverSucceeds, "no update succeeds"));
+        }
+    }
+    functions.extend(run.calls.iter().filter(counts).map(Call::function));
+    let succeeds = |name: &&str| successes().filter(counts).any(|it| it.function() == *name);
+    let missing = functions.into_iter().find(|name| !succeeds(name))?;
     Some(Verdict::vacuous(Skip::TypeNeverSucceeds, format!("no `{missing}` succeeds")))
 }

@@ -65,7 +65,7 @@ const OBJECTS: [(&str, Kind, &[&str]); 13] = [
 pub enum FinalCall {
     /// The client makes this request.
     Request(Value),
-    /// The client makes a call of the test's own object that is new in each attempt.
+    /// The client makes an update of the test's own object that is new in each attempt.
     Generated,
     /// The client enqueues a value that is new in each attempt.
     Enqueue,

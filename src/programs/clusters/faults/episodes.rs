@@ -15,11 +15,12 @@ use crate::harness::time::{MILLISECOND, SECOND, Time};
 pub const SUPPLY: u64 = 64;
 /// The most time by which a hold begins before its outage.
 const HOLD_LEAD_MAX: Time = 300 * MILLISECOND;
-/// The most time by which a hold outlasts its outage, which is the delay of the slowest link.
+/// The most time by which a hold outlasts its outage. It is the delay of the slowest link, so it
+/// also bounds a whole hold of that kind.
 const HOLD_LAG_MAX: Time = SECOND;
 
 /// What the episodes of one seed have in common.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct Shape {
     /// Whether the run has only one episode.
     pub is_single: bool,
@@ -29,8 +30,8 @@ pub struct Shape {
     pub length_max: Time,
     /// The mean calm time between two episodes, and the longest gap within one.
     pub gap_mean: Time,
-    /// The kind of fault as which messages are held, if they are.
-    pub hold_kind: Option<Nemesis>,
+    /// The kinds of fault as which messages may be held.
+    pub hold_kinds: Vec<Nemesis>,
 }
 
 /// Draws a time below `bound` that is as likely to be in one of the ten highest octaves as in
@@ -40,13 +41,18 @@ fn of_any_magnitude(bound: Time, random: &mut Random) -> Time {
     half + random.below(half)
 }
 
-/// Draws the hold that comes with `outage`; `None` if that has no links which may be held.
+/// Draws the hold that comes with `outage`; `None` if that has no links which may be held. A fault
+/// of the user has none, since it may leave its server at work.
 fn draw_hold(
     cluster: &Cluster,
     outage: &PlannedFault<Fault>,
-    kind: Nemesis,
+    kinds: &[Nemesis],
     random: &mut Random,
 ) -> Option<PlannedFault<Fault>> {
+    if kinds.is_empty() || outage.fault.kind() == Nemesis::Command {
+        return None;
+    }
+    let kind = kinds[random.index(kinds.len())];
     let peer = random.index(cluster.servers().len() - 1);
     let links = [HeldLinks::ToAll, HeldLinks::To(peer), HeldLinks::From(peer)][random.index(3)];
     let fault = match &outage.fault {
@@ -60,11 +66,12 @@ fn draw_hold(
     // A partition would drop the messages that are released while it lasts.
     let earliest = if outage.fault.kind() == Nemesis::Partition { end } else { outage.begin };
     let latest = end + HOLD_LAG_MAX.min(end - outage.begin);
-    Some(PlannedFault {
-        begin: outage.begin.saturating_sub(random.below(HOLD_LEAD_MAX)),
-        end: Some(earliest + 1 + random.below(latest - earliest)),
-        fault,
-    })
+    let begin = outage.begin.saturating_sub(random.below(HOLD_LEAD_MAX));
+    let mut release = earliest + 1 + random.below(latest - earliest);
+    if kind == Nemesis::SlowLink {
+        release = release.min(begin + HOLD_LAG_MAX);
+    }
+    Some(PlannedFault { begin, end: Some(release), fault })
 }
 
 /// The faults of the episodes in a load of this `duration`. They are those of the `supply`, in its
@@ -89,9 +96,8 @@ pub fn arrange(
             let end = planned.end.and(Some(end));
             faults.push(PlannedFault { begin, end, fault: planned.fault.clone() });
         }
-        if let Some(kind) = shape.hold_kind
-            && let Some(last) = faults.last()
-            && let Some(hold) = draw_hold(cluster, last, kind, random)
+        if let Some(last) = faults.last()
+            && let Some(hold) = draw_hold(cluster, last, &shape.hold_kinds, random)
         {
             faults.push(PlannedFault { end: hold.end.min(Some(duration)), ..hold });
         }

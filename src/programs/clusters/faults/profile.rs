@@ -90,9 +90,9 @@ impl Profile {
             outages_max: 3,
             length_max: 2 * interval,
             gap_mean: interval / 2,
-            hold_kind: HOLD_KINDS.into_iter().find(can_hold),
+            hold_kinds: HOLD_KINDS.into_iter().filter(can_hold).collect(),
         };
-        let unchained = Shape { outages_max: 1, hold_kind: None, ..chained };
+        let unchained = Shape { outages_max: 1, hold_kinds: Vec::new(), ..chained };
         match self.schedule {
             Schedule::Independent => None,
             Schedule::Single => Some(Shape { is_single: true, ..unchained }),

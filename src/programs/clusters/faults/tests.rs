@@ -94,7 +94,7 @@ fn no_profile_goes_beyond_the_faults_and_the_targets_of_the_test() {
         let plans = plans(4, tables, &all);
         for PlannedFault { begin, end, fault } in plans.iter().flatten() {
             assert!(kinds.contains(&fault.kind()));
-            assert!(end.unwrap() - begin <= if fault.is_hold() { 6 } else { 4 } * SECOND);
+            assert!(end.unwrap() - begin <= if fault.is_hold() { 1 } else { 4 } * SECOND);
             match fault.links() {
                 Some(links) => assert!(!links.contains(&[1, 2])),
                 None => assert!(!fault.nodes().contains(&0)),

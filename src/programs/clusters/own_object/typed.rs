@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use seedbed_judge::history::{Call, History};
+use seedbed_judge::history::{Call, History, Mark, SystemEvent};
 use seedbed_judge::object::Object;
 use seedbed_judge::{Assumptions, BUDGET, Calls, model_named};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{Choices, Erased, OwnObject};
-use crate::clusters::run::Run;
+use crate::clusters::run::{Event, Run};
 use crate::harness::judges;
 use crate::harness::verdict::{Outcome, Skip, Verdict};
 
@@ -51,7 +51,13 @@ fn request_of(op: Value) -> Value {
 fn worst_verdict(models: &[&str], calls: &Calls<'_>, indices: &[usize]) -> Result<Verdict, String> {
     let of_model = |name: &&str| {
         let model = model_named(name).expect("the test has checked its models");
-        judges::converted(model.name, &model.judge(calls, BUDGET), &|core| {
+        let verdict = match model.judge(calls, BUDGET) {
+            seedbed_judge::Verdict::Holds(_) if let Some(why) = model.vacuity(calls) => {
+                why.verdict()
+            }
+            verdict => verdict,
+        };
+        judges::converted(model.name, &verdict, &|core| {
             let mut all =
                 Vec::from_iter(core.calls.iter().chain(&core.free).map(|it| indices[*it]));
             all.sort_unstable();
@@ -96,7 +102,15 @@ impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, 
             let reason = "no call has returned a result that could be wrong";
             return Ok(Verdict::vacuous(Skip::NotApplicable, reason));
         }
-        let history = History::of_recorded(calls);
+        let final_phase = run.events.iter().find(|timed| timed.event == Event::FinalPhase);
+        let quiescence = final_phase.map(|timed| Mark {
+            what: SystemEvent::Quiescence,
+            node: None,
+            time: timed.timestamp.position,
+            line: None,
+        });
+        let history = History::of_recorded(calls)
+            .with_failed_and_marks(Vec::new(), Vec::from_iter(quiescence));
         worst_verdict(models, &Calls::new(&self.object, &history, Assumptions::default()), &indices)
     }
 }

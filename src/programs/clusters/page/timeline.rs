@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use seedbed_supervisor::{Preemption, Switch};
 use seedbed_support::markup::{self, escaped, shortened};
 use seedbed_support::plural::counted;
 
@@ -11,7 +12,7 @@ use super::axis::Axis;
 use crate::clusters::clues::{self, Leadership, MissedValue};
 use crate::clusters::cluster::Cluster;
 use crate::clusters::faults::{self, Fault};
-use crate::clusters::run::{Call, Event, LogLine};
+use crate::clusters::run::{Call, Event, LogLine, TimedEvent};
 use crate::clusters::targets::Link;
 use crate::clusters::traffic::{Burst, Capture, Kind, Volume, WireEvent};
 use crate::clusters::{Trace, listing};
@@ -44,6 +45,8 @@ const LETTER: f64 = 6.7;
 /// The most calls that a timeline draws, since more could not be told apart. The calls of the
 /// violation are always drawn, too.
 const CALLS_MAX: usize = 5_000;
+/// The most preemptions that a timeline draws.
+const PREEMPTIONS_MAX: usize = 8;
 /// The most arrows that a timeline draws. With more traffic, it draws only that of the clients
 /// around the violation, or none.
 const ARROWS_MAX: usize = 60;
@@ -274,14 +277,34 @@ impl Timeline<'_> {
         }
     }
 
-    /// Draws the faults, the exits and the panics of `trace`.
+    /// Draws the time for which the `preemption` of the event `timed` holds a thread of `node`.
+    fn draw_preemption(&mut self, node: usize, preemption: &Preemption, timed: &TimedEvent) {
+        let Some(top) = self.bars_of(node) else { return };
+        let begin = timed.timestamp.time;
+        let times = begin..begin + Time::from(preemption.delay);
+        let title = listing::event(self.cluster, timed).unwrap_or_default();
+        self.rectangle("pause", &times, [top - LABELS, LABELS], &title);
+        let function = preemption.site.as_ref().and_then(|site| site.function.as_deref());
+        let name = function.and_then(|path| path.rsplit('/').next());
+        let label = name.map_or("preempted".to_owned(), |name| format!("preempted in {name}"));
+        self.label("fault", Some(node), begin, &label);
+    }
+
+    /// Draws the faults, the exits and the panics of `trace`, and its preemptions if they are few.
     fn draw_events(&mut self, Trace { run, .. }: &Trace) {
+        let has_few_preemptions = run.preemptions().count() <= PREEMPTIONS_MAX;
         for (index, timed) in run.events.iter().enumerate() {
             let begin = timed.timestamp.time;
             let (node, class) = match &timed.event {
                 Event::FaultBegins(fault) => {
                     let end = run.end_of_fault(index).map_or(run.end, |end| end.time);
                     self.draw_fault(fault, &(begin..end));
+                    continue;
+                }
+                Event::Switch { node, switch: Switch::Preempted { by, .. } }
+                    if has_few_preemptions =>
+                {
+                    self.draw_preemption(*node, by, timed);
                     continue;
                 }
                 Event::Exit { node, .. } if run.failed_node != Some(*node) => (*node, "failed"),

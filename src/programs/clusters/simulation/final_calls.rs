@@ -301,7 +301,7 @@ impl Simulation<'_> {
             Some(FinalCall::Generated) => {
                 let object = self.test.own_object().expect("only an own object has such calls");
                 let numbers = self.run.calls.iter().filter_map(|it| it.request["number"].as_u64());
-                let mut request = object.request(self.plan.seed, numbers.max().unwrap_or(0) + 1);
+                let mut request = object.update(self.plan.seed, numbers.max().unwrap_or(0) + 1);
                 request["final"] = true.into();
                 request
             }

@@ -25,7 +25,9 @@ impl Hold {
             (Fault::HoldData(_), Payload::Tcp { segment, .. }) => match segment {
                 Segment::Data { bytes, fin, .. } => *fin || !bytes.is_empty(),
                 // A reset would discard the data that it overtakes.
-                Segment::Reset => true,
+                Segment::Reset => {
+                    self.packets.iter().any(|(_, it)| (it.from, it.to) == (packet.from, packet.to))
+                }
                 _ => false,
             },
             (_, Payload::Tcp { epoch, .. }) => *epoch < self.begin.time * NANOSECONDS,

@@ -123,6 +123,10 @@ impl Simulation<'_> {
             Action::Wait { id, nodes, awaited, timeout } => {
                 return self.begin_wait(*id, nodes, awaited, *timeout);
             }
+            Action::EndWait(id) => {
+                self.cancel_waits(&|own| own == *id);
+                return Ok(());
+            }
             Action::Outcome(name) => {
                 self.run.outcomes.insert(name.clone());
                 return Ok(());
@@ -219,7 +223,7 @@ impl Simulation<'_> {
         self.machines[node].life.change(Transition::Leave);
         self.recovery.postpone_to(self.now);
         self.record(Event::ScriptEnds);
-        self.waits.clear();
+        self.cancel_waits(&|_| true);
         self.end_scripted(&|_| true)?;
         if self.cluster.has_only_script() {
             self.invoke(node, 1, json!({ "f": "script", "final": true }));

@@ -6,7 +6,7 @@ use seedbed_supervisor::network::Packet;
 use serde_json::{Value, json};
 
 use super::script::refusal;
-use super::{Pending, Progress, Simulation};
+use super::{Due, Pending, Progress, Simulation};
 use crate::clusters::closures::{Awaited, Notice};
 use crate::clusters::targets::Link;
 use crate::harness::time::Time;
@@ -16,6 +16,8 @@ pub struct Wait {
     id: u64,
     nodes: Vec<usize>,
     awaited: Awaited,
+    /// The scheduled timeout, unless the wait has no limit.
+    timeout: Option<Due>,
 }
 
 impl Simulation<'_> {
@@ -54,10 +56,17 @@ impl Simulation<'_> {
                 self.link_named(&[names[0].clone(), to.clone()])?;
             }
         }
-        self.waits.push(Wait { id, nodes, awaited: awaited.clone() });
-        let length = Time::try_from(timeout.as_micros()).unwrap_or(Time::MAX);
-        self.schedule(self.now.saturating_add(length), Pending::WaitTimeout { id });
+        let end = Time::try_from(timeout.as_micros()).ok().and_then(|it| self.now.checked_add(it));
+        let timeout = end.map(|end| self.schedule(end, Pending::WaitTimeout { id }));
+        self.waits.push(Wait { id, nodes, awaited: awaited.clone(), timeout });
         Ok(())
+    }
+
+    /// Ends the waits whose ids `is_ended` selects, and does not tell the script.
+    pub(super) fn cancel_waits(&mut self, is_ended: &dyn Fn(u64) -> bool) {
+        for wait in self.waits.extract_if(.., |wait| is_ended(wait.id)) {
+            self.queue.cancel(wait.timeout);
+        }
     }
 
     pub(super) fn time_out_wait(&mut self, id: u64) {
@@ -87,6 +96,8 @@ impl Simulation<'_> {
             }
             if !is_seen || matches!(wait.awaited, Awaited::Values) {
                 self.waits.push(wait);
+            } else {
+                self.queue.cancel(wait.timeout);
             }
         }
     }
