@@ -22,6 +22,9 @@ enum Op {
 
 type Calling = Call<Op, u8>;
 
+/// Whether the first call must take effect before the second.
+type Precedes = fn(&Calling, &Calling) -> bool;
+
 /// Each next state, with its response.
 fn outcomes(state: u8, op: Op) -> Vec<(u8, u8)> {
     match op {
@@ -76,7 +79,7 @@ impl Object for Lossy {
 
 /// Whether the calls that have returned, and some others, have a legal order from `state` on in
 /// which no call follows one that it `precedes`.
-fn has_order(state: u8, calls: &[Calling], precedes: fn(&Calling, &Calling) -> bool) -> bool {
+fn has_order(state: u8, calls: &[Calling], precedes: Precedes) -> bool {
     calls.iter().all(|call| call.returned.is_none())
         || (0..calls.len()).any(|index| {
             let mut rest = calls.to_vec();
@@ -120,7 +123,7 @@ fn the_verdicts_and_the_counterexamples_agree_with_the_definitions() {
     for _ in 0..cases(3_000) {
         let history = random_history(rng);
         let calls = Calls::new(&Lossy, &history, Assumptions::default());
-        let checks: [(_, fn(&Calling, &Calling) -> bool); 2] =
+        let checks: [(_, Precedes); 2] =
             [(calls.linearized(BUDGET), Call::precedes), (calls.sequenced(BUDGET), in_session)];
         for (index, (verdict, precedes)) in checks.into_iter().enumerate() {
             let holds = has_order(0, history.calls(), precedes);

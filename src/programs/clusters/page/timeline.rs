@@ -206,9 +206,8 @@ impl Timeline<'_> {
         let base = top + LEADER_BAR + 2.0 + BAR * (row + 2) as f64;
         let name = format!("to {}", shortened(self.cluster.name_of(*to), 8));
         self.text("link", [12.0, base - 1.0], &name);
-        let parts: [(&str, fn(&Burst) -> u64); 2] =
-            [("delivered", |it| it.delivered), ("undelivered", |it| it.undelivered)];
-        for (class, bytes_of) in parts {
+        for (class, is_delivered) in [("delivered", true), ("undelivered", false)] {
+            let bytes_of = |it: &Burst| if is_delivered { it.delivered } else { it.undelivered };
             let mut path = String::new();
             for burst in bursts.iter().filter(|burst| bytes_of(burst) > 0) {
                 let height =
