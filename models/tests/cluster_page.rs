@@ -14,7 +14,8 @@ const MARKUP: &str = "<b>drops</b> its log </svg>";
 /// Whether two visible texts of the timeline overlap, or one leaves the picture.
 const HAS_OVERLAP: &str = "(() => { \
     const picture = document.querySelector('svg').getBoundingClientRect(); \
-    const boxes = [...document.querySelectorAll('svg > text')].map(it => it.getBoundingClientRect()); \
+    const boxes = [...document.querySelectorAll('svg > text')] \
+        .map(it => it.getBoundingClientRect()); \
     return boxes.some((one, index) => one.right > picture.right + 1 || boxes.slice(0, index).some( \
         other => one.left < other.right && other.left < one.right \
             && one.top + 1 < other.bottom && other.top + 1 < one.bottom)); })()";

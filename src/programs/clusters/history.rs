@@ -7,6 +7,7 @@ use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
+use super::own_object;
 use super::run::{Event, Run, Timestamp};
 use crate::harness::judges::{History, Judges};
 use crate::harness::text::excerpt;
@@ -54,11 +55,6 @@ pub fn of(cluster: &Cluster, run: &Run) -> History {
     History { text: lines.collect(), calls }
 }
 
-/// The models by which the test's own object is judged.
-pub fn models_of_own_object(cluster: &Cluster) -> Vec<&str> {
-    cluster.model.as_deref().unwrap_or("linearizable").split(',').map(str::trim).collect()
-}
-
 /// The judges that a cluster's file names; `None` if it has no built-in object.
 pub fn judges(cluster: &Cluster) -> Option<Judges<'_>> {
     let object = cluster.object.as_deref().filter(|_| !cluster.has_own_object())?;
@@ -74,7 +70,7 @@ pub fn judges(cluster: &Cluster) -> Option<Judges<'_>> {
 pub fn validate(cluster: &Cluster) -> Result<(), String> {
     if cluster.has_own_object()
         && let Some(name) =
-            models_of_own_object(cluster).into_iter().find(|name| model_named(name).is_none())
+            own_object::models(cluster).into_iter().find(|name| model_named(name).is_none())
     {
         let hint = hint(name, "models", models().iter().map(|model| model.name));
         return Err(cluster.error(format!("there is no model `{name}`; {hint}")));

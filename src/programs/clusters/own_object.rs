@@ -8,12 +8,18 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::cluster::Cluster;
 use super::run::Run;
 use crate::harness::random::Random;
 use crate::harness::verdict::Verdict;
 
 #[cfg(feature = "judge")]
 mod typed;
+
+/// The models by which the own object of `cluster` is judged.
+pub(super) fn models(cluster: &Cluster) -> Vec<&str> {
+    cluster.model.as_deref().unwrap_or("linearizable").split(',').map(str::trim).collect()
+}
 
 /// The source of the random choices for one call.
 pub struct Choices {
@@ -86,8 +92,8 @@ impl OwnObject {
         self.0.reads(request) == Some(true)
     }
 
-    /// The worst verdict of these `models` on the history of `run`.
-    pub(super) fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String> {
-        self.0.verdict(models, run)
+    /// The worst verdict of the models of `cluster` on the history of `run`.
+    pub(super) fn verdict(&self, cluster: &Cluster, run: &Run) -> Result<Verdict, String> {
+        self.0.verdict(&models(cluster), run)
     }
 }

@@ -72,9 +72,8 @@ fn of_history(test: &Test, run: &Run) -> Result<Verdict, String> {
         };
         return Ok(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
     }
-    #[cfg(feature = "judge")]
     if let Some(object) = test.own_object() {
-        return object.verdict(&super::history::models_of_own_object(&test.cluster), run);
+        return object.verdict(&test.cluster, run);
     }
     #[cfg(feature = "judge")]
     if let Some(judges) = super::history::judges(&test.cluster) {
