@@ -13,7 +13,7 @@ use std::process::{ExitCode, Termination};
 use std::time::Duration;
 
 #[cfg(feature = "history")]
-use seedbed_programs::clusters::own_object::OwnObject;
+use seedbed_programs::clusters::own_object::{OwnObject, SequentialObject};
 
 use crate::client::{BlockingClient, Object, Steps};
 use crate::definition::Definition;
@@ -113,8 +113,9 @@ impl Cluster {
         Cluster { definition, object: PhantomData }
     }
 
-    /// Like [`history`](Self::history), for a sequential `object` of your own, which a scenario can
-    /// use too. `generate` draws each operation from its [`Choices`], and must keep no state.
+    /// Like [`history`](Self::history), for a sequential `object` of your own. That implements
+    /// `seedbed_judge::object::Object`, so a scenario can use it too. `generate` draws each
+    /// operation from its [`Choices`], and must keep no state.
     ///
     /// A client gets each operation with the [`Reply`](crate::Reply) for its response. After the
     /// recovery, each client repeats the last 32 distinct read-only operations of the load, and
@@ -125,7 +126,7 @@ impl Cluster {
     #[cfg(feature = "history")]
     #[doc(alias("reference model", "custom object", "oracle"))]
     #[track_caller]
-    pub fn history_of<O: seedbed_judge::object::Object>(
+    pub fn history_of<O: SequentialObject>(
         self,
         object: O,
         generate: impl Fn(&mut Choices) -> O::Op + Send + Sync + 'static,

@@ -37,6 +37,7 @@ use std::marker::PhantomData;
 
 use seedbed_programs::clusters::cluster::OWN_OBJECT;
 pub use seedbed_programs::clusters::own_object::Choices;
+use seedbed_programs::clusters::own_object::SequentialObject;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -278,7 +279,7 @@ impl Object for UniqueIds {
 #[derive(Debug)]
 pub struct Own<O>(pub(crate) PhantomData<O>);
 
-impl<O: seedbed_judge::object::Object> Object for Own<O> {
+impl<O: SequentialObject> Object for Own<O> {
     type Call = (O::Op, Reply<O::Ret>);
     const NAME: Option<&'static str> = Some(OWN_OBJECT);
 

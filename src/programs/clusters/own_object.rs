@@ -16,6 +16,9 @@ use crate::harness::verdict::Verdict;
 #[cfg(feature = "judge")]
 mod typed;
 
+#[cfg(feature = "judge")]
+pub use seedbed_judge::object::Object as SequentialObject;
+
 /// The models by which the own object of `cluster` is judged.
 pub(super) fn models(cluster: &Cluster) -> Vec<&str> {
     cluster.model.as_deref().unwrap_or("linearizable").split(',').map(str::trim).collect()
