@@ -152,6 +152,11 @@ impl<'a> Machine<'a> {
         self.states.with_any_response(op)
     }
 
+    /// See [`States::has_overflowed`].
+    pub(crate) fn has_overflowed(&self) -> bool {
+        self.states.has_overflowed()
+    }
+
     /// Finds out whether a search of these operations and responses has a goal.
     pub fn aim(&mut self, calls: &mut dyn Iterator<Item = (u32, u32)>) {
         self.aims = self.states.aim(calls);

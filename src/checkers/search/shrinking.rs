@@ -133,7 +133,7 @@ impl<'a, S: Refute<'a>> Shrinking<'a, S> {
         let limits = Limits { until: self.until, ..Limits::steps(steps) };
         let (refuted, steps) = self.searches.refutes(constraints, limits);
         self.steps -= steps;
-        self.minimal &= refuted.is_some();
+        self.minimal &= refuted.is_some() && !self.searches.machine().has_overflowed();
         refuted
     }
 

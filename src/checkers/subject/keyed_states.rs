@@ -79,6 +79,10 @@ impl States for KeyedStates<'_> {
         op - own + self.keys[key].1.with_any_response(own)
     }
 
+    fn has_overflowed(&self) -> bool {
+        self.keys.iter().any(|(_, own)| own.has_overflowed())
+    }
+
     fn aim(&mut self, _calls: &mut dyn Iterator<Item = (u32, u32)>) -> bool {
         false
     }

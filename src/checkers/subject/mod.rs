@@ -137,6 +137,12 @@ pub trait States {
         op
     }
 
+    /// Whether too many possible states have been taken for all states. A search that ignores some
+    /// responses may then find an order where there is none.
+    fn has_overflowed(&self) -> bool {
+        false
+    }
+
     /// Prepares for a search of these operations and responses; see [`Object::goal`]. Returns
     /// whether there is a goal.
     fn aim(&mut self, calls: &mut dyn Iterator<Item = (u32, u32)>) -> bool;
@@ -315,10 +321,18 @@ impl<O: Object> Subject for Typed<'_, O> {
     }
 
     fn replay(&self) -> Box<dyn FnMut(usize) -> Result<(), String> + '_> {
-        let mut states = vec![self.object.init()];
+        // The possible states of independent parts would multiply, so each part has its own.
+        let is_split = !self.is_deterministic()
+            && (0..self.size()).all(|place| self.numbered().part_of(place).is_some());
+        let mut parts = Vec::new();
         Box::new(move |place| {
+            let part = if is_split { self.numbered().part_of(place).unwrap_or(0) } else { 0 };
+            while parts.len() <= part as usize {
+                parts.push(vec![self.object.init()]);
+            }
+            let states = &mut parts[part as usize];
             let Call { op, ret, .. } = &self.calls[place];
-            match object::advance(self.object, &mut states, op, ret.as_ref()) {
+            match object::advance(self.object, states, op, ret.as_ref()) {
                 _ if !states.is_empty() => Ok(()),
                 Some(expected) => Err(format!("answers {ret:?}, which should be {expected:?}")),
                 None => Err(format!("answers {ret:?}, which no state allows")),

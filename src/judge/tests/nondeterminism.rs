@@ -226,3 +226,98 @@ fn too_many_possible_states_are_refused() {
     let calls = (0..40).map(|number| Call::done(0, (), Some(()), 2 * number, 2 * number + 1));
     linearizable(&Doubling, &History::new(calls.collect()).unwrap(), BUDGET);
 }
+
+/// Registers for 20 keys, each of which is [`Lossy`].
+#[derive(Clone, Debug)]
+struct LossyMap;
+
+impl Object for LossyMap {
+    type State = [u8; 20];
+    type Op = (usize, Op);
+    type Ret = u8;
+    type Held = ();
+
+    fn init(&self) -> [u8; 20] {
+        [0; 20]
+    }
+
+    fn apply(&self, state: &mut [u8; 20], (key, op): &Self::Op) -> u8 {
+        Lossy.apply(&mut state[*key], op)
+    }
+
+    fn next_states(
+        &self,
+        state: &[u8; 20],
+        (key, op): &Self::Op,
+        ret: Option<&u8>,
+    ) -> Option<Vec<[u8; 20]>> {
+        let with = |value| std::array::from_fn(|it| if it == *key { value } else { state[it] });
+        Some(Lossy.next_states(&state[*key], op, ret)?.into_iter().map(with).collect())
+    }
+
+    fn reads(&self, (_, op): &Self::Op) -> bool {
+        Lossy.reads(op)
+    }
+
+    fn part(&self, (key, _): &Self::Op) -> Option<String> {
+        Some(key.to_string())
+    }
+}
+
+/// The history in which one process makes these calls, and gets these responses.
+fn in_sequence<Op, Ret>(calls: impl Iterator<Item = (Op, Ret)>) -> History<Op, Ret> {
+    let done = |(time, (op, ret))| Call::done(0, op, Some(ret), time, time + 1);
+    History::new((0_u64..).step_by(2).zip(calls).map(done).collect()).unwrap()
+}
+
+#[test]
+fn the_states_of_independent_parts_do_not_multiply() {
+    let verdict = |read: u8| {
+        let writes = (0..20).map(|key| ((key, Op::Write(1)), 0));
+        linearizable(&LossyMap, &in_sequence(writes.chain([((7, Op::Read), read)])), BUDGET)
+    };
+    assert!(matches!(verdict(1), Verdict::Holds(_)));
+    assert!(matches!(verdict(2), Verdict::Violated(_)));
+}
+
+/// An object that appends any digit to its number, and returns that digit.
+#[derive(Clone, Debug)]
+struct Digits;
+
+impl Object for Digits {
+    type State = u64;
+    /// Whether the call appends. Otherwise it reads the number.
+    type Op = bool;
+    type Ret = u64;
+    type Held = ();
+
+    fn init(&self) -> u64 {
+        0
+    }
+
+    fn apply(&self, number: &mut u64, appends: &bool) -> u64 {
+        if *appends {
+            *number *= 10;
+            return 0;
+        }
+        *number
+    }
+
+    fn next_states(&self, number: &u64, appends: &bool, ret: Option<&u64>) -> Option<Vec<u64>> {
+        let digits = (0..10).filter(|digit| ret.is_none_or(|ret| ret == digit));
+        appends.then(|| digits.map(|digit| 10 * number + digit).collect())
+    }
+
+    fn reads(&self, appends: &bool) -> bool {
+        !appends
+    }
+}
+
+#[test]
+fn a_violation_is_explained_although_ignored_responses_leave_too_many_states() {
+    let history = in_sequence([(true, 1); 14].into_iter().chain([(false, u64::MAX)]));
+    let calls = Calls::new(&Digits, &history, Assumptions::default());
+    let verdicts = [calls.linearized(BUDGET), calls.sequenced(BUDGET)];
+    assert!(matches!(&verdicts[0], Verdict::Violated(core) if core.calls.contains(&14)));
+    assert!(matches!(&verdicts[1], Verdict::Violated(core) if !core.minimal), "{verdicts:?}");
+}
