@@ -8,12 +8,13 @@ use std::io::Write;
 use std::sync::{Arc, Mutex};
 
 use seedbed::judge::object::Object;
+use seedbed::judge::object::register::{self, Register};
 use seedbed::prelude::*;
 use seedbed_cluster::objects::{Choices, Own};
 use seedbed_cluster::{Cluster, Fault, Node};
 use serde::{Deserialize, Serialize};
 
-use crate::service::{PORT, ask, serve, short};
+use crate::service::{PORT, ask, ask_at, serve, short};
 
 /// A hall with so many seats, in which a customer may get any free one.
 #[derive(Clone, Debug)]
@@ -266,4 +267,43 @@ fn a_service_that_only_serves_reads_does_not_pass() {
             seedbed_cluster::Verdict::Holds
         );
     }
+}
+
+/// A register on `s1`, which `c1` uses. `c2` can only read, at `replica`. `s2` never gets a value.
+fn register_with_reader(replica: &'static str) -> Cluster<Own<Register<u64>>> {
+    let main = async |node| {
+        let value = Arc::new(Mutex::new(0));
+        serve(node, move |line| {
+            let op = serde_json::from_str(line).unwrap();
+            let response = Register { initial: 0 }.apply(&mut *value.lock().unwrap(), &op);
+            serde_json::to_string(&response).unwrap()
+        })
+        .await
+    };
+    let draw = |choices: &mut Choices| match choices.below(2) {
+        0 => register::Op::Write(choices.number()),
+        _ => register::Op::Read,
+    };
+    let cluster = short().preemptions(false).servers(["s1", "s2"], PORT, main);
+    cluster.history_of(Register { initial: 0 }, draw).clients(2, async move |mut client| {
+        let is_reader = client.name() == "c2";
+        let host = if is_reader { replica } else { "s1" };
+        while let Some((op, reply)) = client.next().await {
+            if is_reader && op != register::Op::Read {
+                reply.fail("read-only");
+            } else if let Some(line) = ask_at(host, &serde_json::to_string(&op).unwrap()).await {
+                reply.returns(serde_json::from_str(&line).unwrap());
+            }
+        }
+    })
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_final_update_needs_only_one_client_and_hides_no_divergence() {
+    let eventual = |replica| register_with_reader(replica).model("eventual").simulate(0..2);
+    eventual("s1").assert_holds();
+    eventual("s2").assert_violated("eventual");
+    let demanding = register_with_reader("s1").each_takes_writes().simulate(0..1);
+    assert_ne!(demanding.verdict(), seedbed_cluster::Verdict::Holds);
 }

@@ -207,7 +207,7 @@ impl Workload {
 
     /// Whether the final calls end with writes.
     pub fn has_final_writes(&self) -> bool {
-        !matches!(self.kind, Kind::Queue | Kind::Lock | Kind::UniqueIds | Kind::Own | Kind::Steps)
+        !matches!(self.kind, Kind::Queue | Kind::Lock | Kind::UniqueIds | Kind::Steps)
     }
 
     /// Whether a read shows each earlier write, and not only the last one.
@@ -277,7 +277,10 @@ impl Workload {
                     FinalCall::Request(request)
                 };
                 let reads = reads.take(OWN_FINAL_READS_MAX).map(as_final).collect();
-                vec![each(reads), each(vec![FinalCall::Generated])]
+                vec![
+                    each(reads),
+                    Round { callers: self.writers, calls: vec![FinalCall::Generated] },
+                ]
             }
             Kind::Steps => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "step", "final": true }))])]

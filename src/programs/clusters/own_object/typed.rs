@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_judge::history::{Call, History, Mark, SystemEvent};
 use seedbed_judge::object::Object;
-use seedbed_judge::{Assumptions, BUDGET, Calls, model_named};
+use seedbed_judge::{Assumptions, BUDGET, Calls, Model, Need, model_named};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -47,24 +47,17 @@ fn request_of(op: Value) -> Value {
     json!({ "f": name, "value": fields, "op": op })
 }
 
-/// The worst verdict of `models` on `calls`, of which each is the one at `indices` in its run.
-fn worst_verdict(models: &[&str], calls: &Calls<'_>, indices: &[usize]) -> Result<Verdict, String> {
-    let of_model = |name: &&str| {
-        let model = model_named(name).expect("the test has checked its models");
-        let verdict = match model.judge(calls, BUDGET) {
-            seedbed_judge::Verdict::Holds(_) if let Some(why) = model.vacuity(calls) => {
-                why.verdict()
-            }
-            verdict => verdict,
-        };
-        judges::converted(model.name, &verdict, &|core| {
-            let mut all =
-                Vec::from_iter(core.calls.iter().chain(&core.free).map(|it| indices[*it]));
-            all.sort_unstable();
-            all
-        })
+/// The verdict of `model` on `calls`, of which each is the one at `indices` in its run.
+fn verdict_of(model: &Model, calls: &Calls<'_>, indices: &[usize]) -> Verdict {
+    let verdict = match model.judge(calls, BUDGET) {
+        seedbed_judge::Verdict::Holds(_) if let Some(why) = model.vacuity(calls) => why.verdict(),
+        verdict => verdict,
     };
-    judges::worst(models.iter().map(of_model))
+    judges::converted(model.name, &verdict, &|core| {
+        let mut all = Vec::from_iter(core.calls.iter().chain(&core.free).map(|it| indices[*it]));
+        all.sort_unstable();
+        all
+    })
 }
 
 impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, G> {
@@ -81,11 +74,28 @@ impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, 
     }
 
     fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String> {
+        let mut verdicts = Vec::new();
+        for name in models {
+            let model = model_named(name).expect("the test has checked its models");
+            verdicts.push(self.judge(model, run)?);
+        }
+        judges::worst(verdicts.into_iter())
+    }
+}
+
+impl<O: Object, G> Typed<O, G> {
+    /// The verdict of `model` on the history of `run`.
+    fn judge(&self, model: &Model, run: &Run) -> Result<Verdict, String> {
         let unreadable = |error| format!("a call does not have the types of the object: {error}");
         let mut calls = Vec::new();
         let mut indices = Vec::new();
         for (index, call) in run.calls.iter().enumerate() {
             let op = O::Op::deserialize(&call.request["op"]).map_err(unreadable)?;
+            // An update after the final reads would make those reads seem early.
+            if call.is_final() && !self.object.reads(&op) && model.needs.contains(&Need::Quiescence)
+            {
+                continue;
+            }
             let process = call.process as u32;
             let invoked = call.invoked.position;
             calls.push(match &call.end {
@@ -111,6 +121,6 @@ impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, 
         });
         let history = History::of_recorded(calls)
             .with_failed_and_marks(Vec::new(), Vec::from_iter(quiescence));
-        worst_verdict(models, &Calls::new(&self.object, &history, Assumptions::default()), &indices)
+        Ok(verdict_of(model, &Calls::new(&self.object, &history, Assumptions::default()), &indices))
     }
 }

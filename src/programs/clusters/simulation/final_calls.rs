@@ -383,9 +383,12 @@ impl Simulation<'_> {
                     Pending::FinalCallTimeout { client },
                 );
             }
-            if let Some(FinalCall::Write { key }) = served {
-                turn.calls =
-                    [FinalCall::ReadBack { key: key.clone() }, FinalCall::Cas { key }].into();
+            if let Some(FinalCall::Write { key }) = &served {
+                let read = FinalCall::ReadBack { key: key.clone() };
+                turn.calls = [read, FinalCall::Cas { key: key.clone() }].into();
+            }
+            // The other clients may talk to read-only replicas.
+            if matches!(served, Some(FinalCall::Write { .. } | FinalCall::Generated)) {
                 let others = self.final_calls.turns.iter_mut().filter(|it| *it.0 != client);
                 others.for_each(|(_, turn)| turn.calls.clear());
             }
