@@ -55,7 +55,7 @@ impl Script {
             });
             let is_accepted = condition(&typed);
             if is_accepted && is_for_values {
-                self.act(Action::EndWait(id));
+                node::report(&Report::Script(Action::EndWait(id)));
             }
             is_accepted.then_some(typed)
         };

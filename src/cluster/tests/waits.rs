@@ -65,6 +65,19 @@ fn a_wait_for_a_value_sees_the_present_one_and_each_later_one() {
 }
 
 #[test]
+fn a_wait_for_a_value_ends_as_soon_as_one_for_a_line() {
+    check(async |script| {
+        let line = script.wait_for_log(["a"], "request 1", SECOND);
+        let value = script.wait_for_value(["a"], |_: &u64| true, SECOND);
+        tokio::spawn(ask_at("a", ""));
+        line.await.unwrap();
+        let begin = Instant::now();
+        value.block().unwrap();
+        assert!(begin.elapsed() < SECOND / 2_000, "{:?}", begin.elapsed());
+    });
+}
+
+#[test]
 fn held_data_arrives_after_its_release_and_after_newer_data_of_other_links() {
     check(async |script| {
         script.hold(Script::NAME, "a");

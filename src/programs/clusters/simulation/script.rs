@@ -91,7 +91,10 @@ impl Simulation<'_> {
             self.act(&Action::Crash(name.clone()))?;
         }
         self.act(&action)?;
-        self.notify_script(&Notice::Done, self.now + ACTION_TIME);
+        // The script does not wait for the end of a wait, so that it can react to its event at once.
+        if !matches!(action, Action::EndWait(_)) {
+            self.notify_script(&Notice::Done, self.now + ACTION_TIME);
+        }
         Ok(())
     }
 
