@@ -8,8 +8,9 @@ use seedbed_support::interrupt::interrupted;
 use super::{Driver, Error, Outcome, Task};
 use crate::harness::aim::{AimedFault, Hit};
 use crate::harness::campaign::Seeds;
+use crate::harness::plan::Plan;
 use crate::harness::show::Show;
-use crate::harness::test::{PlanOf, Trace};
+use crate::harness::test::Trace;
 
 /// The number of other schedules under which an aimed fault may show that a failure needs it.
 const CONTROL_SCHEDULES: u64 = 3;
@@ -75,36 +76,6 @@ impl<T: Show> Driver<'_, T> {
         }
     }
 
-    /// The last aimed fault of `trace` without which its property is not violated; `None` if the
-    /// failure needs none. A run that is not fully shrunk may have later ones.
-    ///
-    /// Without any fault, the random faults after it meet another run, which may pass by chance. So
-    /// such a fault counts only if the failure also comes with it under other schedules.
-    fn last_needed_fault(&self, trace: &Trace<T>) -> Result<Option<AimedFault>, String> {
-        let mut plan = trace.plan.clone();
-        let fails = |plan: &PlanOf<T>, offset: u64| {
-            let plan = plan.with(|plan| plan.seed = plan.seed.wrapping_add(offset));
-            let other = Trace::record(self.test, self.programs, &plan)?;
-            Ok::<_, String>(other.property() == trace.property())
-        };
-        loop {
-            let with_fault = plan.clone();
-            let Some(fault) = plan.aims.faults.pop() else { return Ok(None) };
-            if fails(&plan, 0)? {
-                continue;
-            }
-            if plan.faults.iter().all(|later| Some(later.begin) < fault.from) {
-                return Ok(Some(fault));
-            }
-            for offset in 1..=CONTROL_SCHEDULES {
-                if fails(&with_fault, offset)? && !fails(&plan, offset)? {
-                    return Ok(Some(fault));
-                }
-            }
-            return Ok(None);
-        }
-    }
-
     /// Puts the failure of `outcome` into one of the `groups`, and returns that group if it is new.
     ///
     /// A run with the fault of a known group is made again without it. If it passes then, it
@@ -134,7 +105,9 @@ impl<T: Show> Driver<'_, T> {
         self.shrink_if_due(&mut outcome);
         let trace = outcome.failure().expect("a violation has a trace");
         let property = trace.property().unwrap_or_default().to_owned();
-        let last = self.last_needed_fault(trace)?;
+        let last = last_needed_fault(&trace.plan, &|plan| {
+            Ok(Trace::record(self.test, self.programs, plan)?.property() == trace.property())
+        })?;
         let is_known = |group: &Group<T>| {
             group.property == property
                 && last.as_ref().map_or(group.fault.is_none(), |fault| group.has(fault))
@@ -147,5 +120,81 @@ impl<T: Show> Driver<'_, T> {
             last.map(|AimedFault { effect, point, .. }| Hit { effect, point, short_write: None });
         groups.push(Group { property, fault, seeds: vec![seed], outcome });
         Ok(groups.last_mut())
+    }
+}
+
+/// Runs a plan, and tells whether it violates the property of a failure.
+type Fails<'a, P> = &'a dyn Fn(&P) -> Result<bool, String>;
+
+/// The last aimed fault without which a failing `plan` no longer `fails`; `None` if the failure
+/// needs none. A plan that is not fully shrunk may have later ones.
+///
+/// Without any fault, the random faults after it meet another run, which may pass by chance. So
+/// such a fault counts only if the failure also comes with it under other schedules.
+fn last_needed_fault<R: Clone, F: Clone, X: Clone>(
+    plan: &Plan<R, F, X>,
+    fails: Fails<'_, Plan<R, F, X>>,
+) -> Result<Option<AimedFault>, String> {
+    let fails = |plan: &Plan<R, F, X>, offset: u64| {
+        fails(&plan.with(|plan| plan.seed = plan.seed.wrapping_add(offset)))
+    };
+    let mut plan = plan.clone();
+    loop {
+        let with_fault = plan.clone();
+        let Some(fault) = plan.aims.faults.pop() else { return Ok(None) };
+        if fails(&plan, 0)? {
+            continue;
+        }
+        if plan.faults.iter().all(|later| Some(later.begin) < fault.from) {
+            return Ok(Some(fault));
+        }
+        for offset in 1..=CONTROL_SCHEDULES {
+            if fails(&with_fault, offset)? && !fails(&plan, offset)? {
+                return Ok(Some(fault));
+            }
+        }
+        return Ok(None);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_supervisor::point::{CallKind, Point};
+
+    use super::*;
+    use crate::harness::aim::Effect;
+    use crate::harness::period::PlannedFault;
+    use crate::harness::points::{CrashPoint, Stage};
+    use crate::harness::time::Time;
+
+    /// The time of the fault that is blamed in a plan with aimed faults at the times 10 and 20, and
+    /// a random one at `begin`. `fails` gets a plan's seed and its number of aimed faults.
+    fn blamed(begin: Time, fails: fn(u64, usize) -> bool) -> Option<Time> {
+        let call = Point { kind: CallKind::Rename, path: None, to: None };
+        let aimed = |from| AimedFault {
+            node: 0,
+            effect: Effect::Crash,
+            point: CrashPoint { stage: Stage::Running, call: call.clone(), after: None },
+            from: Some(from),
+            skips: 0,
+            length: 1,
+            others: Vec::new(),
+        };
+        let mut plan = Plan::<(), (), ()>::empty(0, ());
+        plan.aims.faults = vec![aimed(10), aimed(20)];
+        plan.faults.push(PlannedFault { begin, end: None, fault: () });
+        let fault = last_needed_fault(&plan, &|it| Ok(fails(it.seed, it.aims.faults.len())));
+        fault.unwrap().and_then(|fault| fault.from)
+    }
+
+    #[test]
+    fn a_fault_is_blamed_only_if_the_failure_needs_it() {
+        assert_eq!(blamed(30, |_, _| true), None);
+        assert_eq!(blamed(30, |_, aimed| aimed >= 1), Some(10));
+        assert_eq!(blamed(30, |seed, aimed| aimed == 2 && seed % 2 == 0), Some(20));
+        // The random fault causes this failure, under schedules that any change shifts.
+        let by_chance = |seed, aimed| (seed == 0) == (aimed == 2);
+        assert_eq!(blamed(30, by_chance), None);
+        assert_eq!(blamed(5, by_chance), Some(20));
     }
 }
