@@ -23,6 +23,7 @@ pub fn all() -> Vec<Trial> {
         races_in_go,
         a_crash_follows_a_long_preemption_in_a_programs_own_package,
         nightly_a_periodic_commit_saves_the_work_of_a_preempted_goroutine,
+        nightly_a_stripped_and_externally_linked_go_program_has_its_packages,
         a_race_in_python_with_a_system_call,
         nightly_a_race_in_python_without_a_system_call,
     ];
@@ -169,6 +170,16 @@ fn a_crash_follows_a_long_preemption_in_a_programs_own_package() {
     let trace = folder.json("run.json");
     let planned = trace["trace"]["plan"]["preemptions"].as_array().unwrap();
     assert!(planned.iter().all(|it| it["delay"].as_u64().unwrap() <= 50_000), "{planned:?}");
+}
+
+/// The linker of C merges Go's table of functions into another section.
+fn nightly_a_stripped_and_externally_linked_go_program_has_its_packages() {
+    let folder = with_applier();
+    let mut build = Command::new("go");
+    build.args(["build", "-buildmode=pie", "-ldflags=-s -w -linkmode=external", "-o"]);
+    build.arg(folder.path("applier")).arg(format!("{NODES}/applier.go"));
+    assert!(build.status().unwrap().success());
+    folder.expect(&format!("{TEST_OF_APPLIER} --seeds 1 --set lock=true"), 0, " in main\n");
 }
 
 /// The server commits the number of an entry that it has not applied yet, and crashes.

@@ -12,8 +12,11 @@ use elf::ElfStream;
 use elf::endian::LittleEndian;
 use elf::section::SectionHeader;
 
-/// The names of the table's section. The second is that of a position-independent executable.
-const SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
+/// The names of the table's section. The second is that of a position-independent executable. An
+/// external linker, as for cgo, merges that into the third, which also has other data.
+const SECTIONS: [&str; 3] = [".gopclntab", ".data.rel.ro.gopclntab", ".data.rel.ro"];
+/// The table begins at a multiple of so many bytes.
+const ALIGNMENT: usize = 8;
 
 const MAGIC_OF_1_16: u64 = 0xffff_fffa;
 const MAGIC_OF_1_18: u64 = 0xffff_fff0;
@@ -43,6 +46,10 @@ impl Table<'_> {
 
     /// All functions, if the executable has its code at the addresses `text`.
     fn functions(&self, text: &Range<u64>) -> Option<Vec<(Range<u64>, String)>> {
+        // Two zeros follow the magic number, then the size of an instruction and that of a pointer.
+        if self.number(4, 2)? != 0 || self.number(7, 1)? != 8 {
+            return None;
+        }
         // Since Go 1.18, an address has 4 bytes and counts from the first function.
         let (size, first, names, list) = match self.number(0, 4)? {
             MAGIC_OF_1_16 => (8, None, self.field(2)?, self.field(6)?),
@@ -74,15 +81,25 @@ impl Table<'_> {
     }
 }
 
-/// The section of `file` with Go's table, if it has one.
-pub(super) fn section(file: &mut ElfStream<LittleEndian, File>) -> Option<SectionHeader> {
-    SECTIONS.into_iter().find_map(|name| file.section_header_by_name(name).ok()?.copied())
+/// The first of the sections with these `names` that `file` has.
+fn section(file: &mut ElfStream<LittleEndian, File>, names: &[&str]) -> Option<SectionHeader> {
+    names.iter().find_map(|name| file.section_header_by_name(name).ok()?.copied())
+}
+
+/// Whether `file` is a Go program.
+pub(super) fn is_go(file: &mut ElfStream<LittleEndian, File>) -> bool {
+    section(file, &[".go.buildinfo", ".gopclntab"]).is_some()
 }
 
 /// The addresses and the name of each function in `file`; `None` unless it has Go's table.
 pub(super) fn read(file: &mut ElfStream<LittleEndian, File>) -> Option<Vec<(Range<u64>, String)>> {
-    let table = section(file)?;
-    let text = *file.section_header_by_name(".text").ok()??;
+    if !is_go(file) {
+        return None;
+    }
+    let text = section(file, &[".text"])?;
     let text = text.sh_addr..text.sh_addr.checked_add(text.sh_size)?;
-    Table(file.section_data(&table).ok()?.0).functions(&text)
+    let container = section(file, &SECTIONS)?;
+    let bytes = file.section_data(&container).ok()?.0;
+    let mut starts = (0..bytes.len()).step_by(ALIGNMENT);
+    starts.find_map(|start| Table(&bytes[start..]).functions(&text).filter(|it| !it.is_empty()))
 }

@@ -50,7 +50,7 @@ impl Symbols {
     fn read(file: File) -> Option<Self> {
         let mut file = ElfStream::<LittleEndian, _>::open_stream(file).ok()?;
         let mut symbols = Self { segments: file.segments().clone(), ..Self::default() };
-        symbols.is_go = go_functions::section(&mut file).is_some();
+        symbols.is_go = go_functions::is_go(&mut file);
         let is_stripped = file.symbol_table().ok()?.is_none();
         if is_stripped {
             for (addresses, mangled_name) in go_functions::read(&mut file).unwrap_or_default() {
