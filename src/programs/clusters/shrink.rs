@@ -31,6 +31,7 @@ pub fn candidates(cluster: &Cluster, pass: OwnPass, best: &Trace) -> Vec<Plan> {
     match pass {
         OwnPass::Cut => vec![cut_after_violation(best)],
         OwnPass::LaterFaults => faults::without_later(best),
+        OwnPass::Retarget => vec![faults::aimed_at_leaders(cluster, best)],
         OwnPass::ManyFaults => faults::without_many(cluster, best),
         OwnPass::Core => with_only_core(best),
         OwnPass::Client => without_a_client(cluster, &best.plan),

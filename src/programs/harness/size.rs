@@ -37,6 +37,8 @@ pub enum OwnPass {
     Cut,
     /// Ends the load before one of its faults, which leaves the run as it is until then.
     LaterFaults,
+    /// Aims faults at the roles of their targets, so that the plan fails under more schedules.
+    Retarget,
     /// Keeps only the last few faults, or leaves out a whole kind.
     ManyFaults,
     /// Keeps only the calls that contradict each other, or similar ones.

@@ -50,7 +50,7 @@ pub fn candidates(pass: OwnPass, best: &Trace) -> Vec<Plan> {
             nodes.map(|node| best.plan.with(|plan| remove_node(plan, node))).collect()
         }
         OwnPass::Node | OwnPass::Client | OwnPass::Cut | OwnPass::Milder => Vec::new(),
-        OwnPass::LaterFaults | OwnPass::ManyFaults => Vec::new(),
+        OwnPass::LaterFaults | OwnPass::Retarget | OwnPass::ManyFaults => Vec::new(),
     }
 }
 

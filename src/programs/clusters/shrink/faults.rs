@@ -59,7 +59,7 @@ pub fn without_later(best: &Trace) -> Vec<Plan> {
 
 /// The plan of `best` in which each fault that has hit only the leader is aimed at the leader, so
 /// that it finds its target after other elections too.
-fn aimed_at_leaders(cluster: &Cluster, best: &Trace) -> Plan {
+pub fn aimed_at_leaders(cluster: &Cluster, best: &Trace) -> Plan {
     let leaders = clues::leaders(cluster, &best.run);
     let mut plan = best.plan.clone();
     for planned in &mut plan.faults {

@@ -5,6 +5,8 @@
 
 use std::ops::RangeInclusive;
 
+use seedbed_supervisor::SiteKind;
+
 use super::delays;
 use super::shrinker::{Shrinker, Variant};
 use crate::harness::period::Period;
@@ -25,10 +27,18 @@ const THOROUGH_SEEDS: u64 = 4;
 /// matters.
 const SKIPS_TRIED: u32 = 4;
 
+/// The numbers of preemptions at which the costly ways to remove one are tried.
+const FEW_PREEMPTIONS: RangeInclusive<usize> = 3..=8;
+
+/// The number of further seeds with which a race is tried without a preemption that follows a
+/// system call. Under about half of them, another thread goes on first after that call.
+const SEEDS_OF_WAKE_UP: u64 = 16;
+
 /// Runs all passes.
 pub fn run_all<T: Test>(shrinker: &mut Shrinker<'_, T>) {
     try_own(shrinker, OwnPass::Cut);
     try_own(shrinker, OwnPass::LaterFaults);
+    try_own(shrinker, OwnPass::Retarget);
     while try_own(shrinker, OwnPass::ManyFaults) {}
     keep_needed_preemptions(shrinker);
     try_own(shrinker, OwnPass::Core);
@@ -51,10 +61,14 @@ fn try_own<T: Test>(shrinker: &mut Shrinker<'_, T>, pass: OwnPass) -> bool {
     shrinker.try_changes(candidates.len(), &[], &replace).is_some()
 }
 
+/// The variants of a candidate under the next `count` seeds.
+fn next_seeds(count: u64) -> Vec<Variant> {
+    (1..=count).map(|seed_offset| Variant { seed_offset, skips: None }).collect()
+}
+
 /// The further seeds with which a candidate is tried, if the order of threads may matter.
 fn variants_of_race<T: Test>(shrinker: &Shrinker<'_, T>) -> Vec<Variant> {
-    let offsets = 1..=T::further_seeds(&shrinker.best.plan);
-    offsets.map(|seed_offset| Variant { seed_offset, skips: None }).collect()
+    next_seeds(T::further_seeds(&shrinker.best.plan))
 }
 
 /// The variants of a candidate in a round that `is_thorough`. Another round has none.
@@ -128,6 +142,7 @@ fn simplify_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>) {
         if shrinker.try_changes(count, &variants, &remove).is_none()
             && shrinker.try_changes(count, &[], &shorten).is_none()
             && !remove_two_preemptions(shrinker, &variants)
+            && !remove_preemption_after_wake_up(shrinker)
         {
             return;
         }
@@ -137,9 +152,8 @@ fn simplify_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>) {
 /// Tries the plan without each pair of its preemptions, and returns whether one could go. One
 /// preemption may only undo another, by handing the processor back, so that neither can go alone.
 fn remove_two_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>, variants: &[Variant]) -> bool {
-    const COUNTS: RangeInclusive<usize> = 3..=8;
     let count = shrinker.best.plan.preemptions.len();
-    if !COUNTS.contains(&count) {
+    if !FEW_PREEMPTIONS.contains(&count) {
         return false;
     }
     let pairs = Vec::from_iter((1..count).flat_map(|last| (0..last).map(move |it| [last, it])));
@@ -149,4 +163,18 @@ fn remove_two_preemptions<T: Test>(shrinker: &mut Shrinker<'_, T>, variants: &[V
         }
     };
     shrinker.try_changes(pairs.len(), variants, &remove).is_some()
+}
+
+/// Tries the plan without each preemption that follows a system call, and returns whether one could
+/// go. It may only decide whether a woken or a new thread runs first, which a seed decides too.
+fn remove_preemption_after_wake_up<T: Test>(shrinker: &mut Shrinker<'_, T>) -> bool {
+    let count = shrinker.best.plan.preemptions.len();
+    let remove = |plan: &mut PlanOf<T>, index: usize| {
+        let site = plan.preemptions[index].preemption.site.as_ref();
+        if site.is_some_and(|site| site.kind == SiteKind::AfterSystemCall) {
+            plan.preemptions.remove(index);
+        }
+    };
+    FEW_PREEMPTIONS.contains(&count)
+        && shrinker.try_changes(count, &next_seeds(SEEDS_OF_WAKE_UP), &remove).is_some()
 }
