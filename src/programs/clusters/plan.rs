@@ -81,10 +81,12 @@ impl Plan {
     /// What the aimed faults of this plan depend on.
     pub fn scope(&self, cluster: &Cluster, settings: &Settings) -> Scope {
         let period = |it: &PlannedFault<Fault>| it.begin..it.end.unwrap_or(self.duration);
+        let profile = Profile::of(cluster, settings, self.seed);
         Scope {
             settings: settings.clone(),
             seed: self.seed,
-            later_kinds: Profile::of(cluster, settings, self.seed).aimed_kinds(),
+            later_kinds: profile.aimed_kinds(),
+            restarts_survivors: profile.restarts_servers,
             nodes: cluster.targets.restarted_nodes(),
             spared: cluster.targets.spared_points.clone(),
             surviving_nodes: if cluster.survives_disk_errors { cluster.servers() } else { 0..0 },
@@ -180,9 +182,12 @@ impl Plan {
         let aimed_at = (seed, targets.nodes.len(), &targets.spared_points[..]);
         let aims = Aims::of_seed(settings, aimed_at, &mut faults, Fault::kind);
         permanent::add(cluster, settings, seed, duration, &mut faults);
-        let kind_of =
-            |it: &Fault| if it.is_only_a_command(cluster) { None } else { Some(it.kind()) };
-        let inserted = long_faults::prolong_one(settings, seed, &mut faults, &kind_of);
+        let impact_of = |it: &Fault| {
+            let node = if it.links().is_none() { it.nodes().pop_first() } else { None };
+            (!it.is_only_a_command(cluster))
+                .then_some(long_faults::Impact { kind: it.kind(), node })
+        };
+        let inserted = long_faults::prolong_one(settings, seed, &mut faults, &impact_of);
         let duration = duration + inserted.length();
         let clients = Vec::from_iter(cluster.driven_clients());
         let mut random = Random::new(seed, "calls");

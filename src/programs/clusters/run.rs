@@ -359,6 +359,12 @@ impl Call {
 }
 
 impl Run {
+    /// Whether the `fault` that has begun at `begin` has hit a node or a packet.
+    fn has_hit(&self, fault: &Fault, begin: Timestamp) -> bool {
+        let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
+        !may_miss || self.hits.contains(&begin.position)
+    }
+
     /// The faults whose effects a call could show. Such a fault has hit a node or a packet, and a
     /// call has succeeded that began after the fault did, or after its end if it is a disk error or
     /// kills a node that restarts. The faults of the script are left out. If only a script checks
@@ -376,8 +382,7 @@ impl Run {
             } else {
                 begin.timestamp
             };
-            let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
-            let has_hit = !may_miss || self.hits.contains(&begin.timestamp.position);
+            let has_hit = self.has_hit(fault, begin.timestamp);
             let is_random = !self.scripted.contains(&begin.timestamp.position);
             let is_seen = self.last_answer.map_or(since.position < last_success, |last| {
                 self.origin <= begin.timestamp.time && since.time < last
@@ -390,8 +395,8 @@ impl Run {
         tested
     }
 
-    /// The number of disk errors without a restart that are tested: before any fault has killed
-    /// the server, it has exited by itself, or a later call has succeeded at any server.
+    /// The number of disk errors without a restart that are tested. Either the server has exited by
+    /// itself, or its process has lived to the end of the run, and a later call has succeeded.
     pub fn errors_without_restart(&self) -> usize {
         let is_tested = |(index, begin): &(usize, &TimedEvent)| {
             let Event::FaultBegins(Fault::DiskErrorWithoutRestart(server)) = begin.event else {
@@ -402,15 +407,12 @@ impl Run {
                 event => matches!(event, Event::Exit { node, .. } if *node == server),
             });
             let end = self.end_of_fault(*index);
-            let is_evidence = |call: &Call| {
-                call.has_succeeded()
-                    && end.is_some_and(|end| end < call.invoked)
-                    && end_of_process.is_none_or(|it| call.last_time() < it.timestamp.time)
-            };
-            matches!(
-                end_of_process.map(|it| &it.event),
-                Some(Event::Exit { is_requested: false, .. })
-            ) || self.calls.iter().any(is_evidence)
+            let is_evidence =
+                |call: &Call| call.has_succeeded() && end.is_some_and(|end| end < call.invoked);
+            match end_of_process {
+                Some(timed) => matches!(timed.event, Event::Exit { is_requested: false, .. }),
+                None => self.calls.iter().any(is_evidence),
+            }
         };
         self.events.iter().enumerate().filter(is_tested).count()
     }
@@ -521,8 +523,9 @@ impl Run {
         self.last_answer.or(self.calls.iter().rfind(|it| it.has_succeeded()).map(Call::last_time))
     }
 
-    /// The longest faults after which a call has succeeded. A fault of the user without an `undo`
-    /// has a duration only if it has stopped its server.
+    /// The longest faults that have taken effect, and after which a call has succeeded. A fault of
+    /// the user without an `undo` has a duration only if it has stopped its server, and a pause only
+    /// if its process lives to wake up.
     pub fn longest_faults(&self, cluster: &Cluster) -> LongestFaults {
         let last_success = self.last_success();
         let mut longest = LongestFaults::default();
@@ -537,9 +540,13 @@ impl Run {
                             |it| matches!(it.event, Event::Exit { node, .. } if node == target),
                         )
                 }
+                Fault::Pause(node) => !during.any(|it| {
+                    matches!(&it.event, Event::FaultBegins(other) if other.kills() && other.nodes().contains(&node))
+                }),
                 _ => true,
             };
-            if has_duration && !fault.is_hold() && Some(end.time) <= last_success {
+            let has_effect = self.has_hit(fault, *begin) || self.scripted.contains(&begin.position);
+            if has_duration && has_effect && !fault.is_hold() && Some(end.time) <= last_success {
                 longest.note(fault.kind(), end.time - begin.time);
             }
         }

@@ -119,8 +119,8 @@ pub fn notes(summary: &Summary) -> Vec<String> {
         && summary.settings.long_faults
         && counts.longest_fault < *LENGTHS.start()
     {
-        let note = "no long fault is tested: only the seeds 2, 6, 10 and so on have one, and a \
-                    call must succeed after it";
+        let note = "no long fault is tested: only the seeds 2, 6, 10 and so on have one. It must \
+                    have a duration and take effect, and a call must succeed after it";
         notes.push(note.to_owned());
     }
     if totals.has_tested(Nemesis::DiskError) && counts.errors_without_restart.is_none() {

@@ -49,6 +49,22 @@ impl Activity {
     }
 }
 
+/// What a fault does, and where.
+#[derive(Clone, Copy)]
+pub struct Impact {
+    pub kind: Nemesis,
+    /// The node that the fault hits, unless it hits links, or only the run finds its target.
+    pub node: Option<usize>,
+}
+
+impl Impact {
+    /// Whether this fault may kill the process that the `other` one pauses, which then never wakes.
+    fn may_kill_paused(self, other: Impact) -> bool {
+        let are_apart = self.node.zip(other.node).is_some_and(|(one, other)| one != other);
+        self.kind.kills() && other.kind == Nemesis::Pause && !are_apart
+    }
+}
+
 /// What the faults that hit several nodes together have in common.
 #[derive(Clone, Copy, PartialEq)]
 struct Occurrence {
@@ -59,17 +75,18 @@ struct Occurrence {
 
 /// Prolongs one of the `faults` of `seed`, if it has a long fault, and returns the inserted period.
 /// That is an outage if the seed has any. Other faults end before the period, or begin after it,
-/// but some seeds repeat them within it. `kind_of` gives `None` for a fault that has no duration,
-/// which is neither prolonged nor repeated.
+/// but some seeds repeat them within it. `impact_of` gives `None` for a fault that has no
+/// duration, which is neither prolonged nor repeated.
 pub fn prolong_one<F: Clone>(
     settings: &Settings,
     seed: u64,
     faults: &mut Vec<PlannedFault<F>>,
-    kind_of: &dyn Fn(&F) -> Option<Nemesis>,
+    impact_of: &dyn Fn(&F) -> Option<Impact>,
 ) -> Period {
     let Some(activity) = Activity::of(seed).filter(|_| settings.long_faults) else {
         return Period::default();
     };
+    let kind_of = |fault: &F| impact_of(fault).map(|impact| impact.kind);
     let occurrence_of = |it: &PlannedFault<F>| {
         Some(Occurrence { kind: kind_of(&it.fault)?, begin: it.begin, end: it.end? })
     };
@@ -89,9 +106,16 @@ pub fn prolong_one<F: Clone>(
                 || kind.kills() && endless.any(|it| kind_of(&it.fault) == Some(kind))
         };
         all.retain(|it| !is_present(it.kind));
+        let impacts_of = |occurrence: Occurrence| {
+            let own = faults.iter().filter(move |it| occurrence_of(it) == Some(occurrence));
+            own.filter_map(|it| Some((&it.fault, impact_of(&it.fault)?)))
+        };
         for (original, period) in repetitions(&all, &Period(start..start + inserted), &mut random) {
-            for planned in faults.iter().filter(|it| occurrence_of(it) == Some(original)) {
-                let fault = planned.fault.clone();
+            for (fault, impact) in impacts_of(original) {
+                if impacts_of(chosen).any(|(_, long)| impact.may_kill_paused(long)) {
+                    continue;
+                }
+                let fault = fault.clone();
                 overlaps.push(PlannedFault { begin: period.start, end: Some(period.end), fault });
             }
         }
@@ -209,6 +233,29 @@ mod tests {
     use super::*;
     use crate::harness::nemesis;
 
+    fn impact_of(fault: &nemesis::Fault) -> Option<Impact> {
+        Some(Impact { kind: fault.kind(false), node: fault.node() })
+    }
+
+    #[test]
+    fn during_a_long_pause_only_other_nodes_crash() {
+        let nemesis = vec![Nemesis::Pause, Nemesis::Crash];
+        let usual = Settings { node_count: 3, nemesis_interval: 1.0, ..Settings::default() };
+        let settings = Settings { nemesis, long_faults: true, ..usual };
+        let mut crashes = 0;
+        for seed in (6..400).step_by(8) {
+            let mut faults = nemesis::faults(&settings, seed, 5 * SECOND);
+            let Period(inserted) = prolong_one(&settings, seed, &mut faults, &impact_of);
+            let long = faults.iter().filter(|it| it.end == Some(inserted.end));
+            let paused = Vec::from_iter(long.filter(|it| it.fault.kind(false) == Nemesis::Pause));
+            for crash in faults.iter().filter(|it| inserted.contains(&it.begin)) {
+                assert!(paused.iter().all(|it| it.fault.node() != crash.fault.node()), "{seed}");
+                crashes += 1;
+            }
+        }
+        assert!(crashes > 50, "{crashes}");
+    }
+
     #[test]
     fn one_seed_in_four_has_one_long_outage_and_some_have_load_and_other_faults() {
         let nemesis = vec![Nemesis::Loss, Nemesis::Partition, Nemesis::Crash, Nemesis::ClockSkew];
@@ -219,7 +266,7 @@ mod tests {
         let mut overlapped = 0;
         for seed in 0..400 {
             let mut faults = nemesis::faults(&settings, seed, 5 * SECOND);
-            let inserted = prolong_one(&settings, seed, &mut faults, &|it| Some(it.kind(false)));
+            let inserted = prolong_one(&settings, seed, &mut faults, &impact_of);
             let duration = 5 * SECOND + inserted.length();
             assert!(faults.is_sorted_by_key(|it| it.begin));
             assert!(faults.iter().flat_map(PlannedFault::times).all(|time| time <= duration));

@@ -56,8 +56,9 @@ impl Plan {
     pub fn of_seed(settings: &Settings, seed: u64, points: &PreemptionPoints) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
         let mut faults = nemesis::faults(settings, seed, duration);
-        let inserted =
-            long_faults::prolong_one(settings, seed, &mut faults, &|it| Some(it.kind(false)));
+        let impact_of =
+            |it: &Fault| Some(long_faults::Impact { kind: it.kind(false), node: it.node() });
+        let inserted = long_faults::prolong_one(settings, seed, &mut faults, &impact_of);
         let duration = duration + inserted.length();
         let mut generator = Generator::new(settings, seed);
         let mut random = Random::new(seed, "calls");
@@ -159,6 +160,7 @@ impl Plan {
         let period = |it: &PlannedFault<Fault>| it.begin..it.end.unwrap_or(self.duration);
         Scope {
             surviving_nodes: 0..0,
+            restarts_survivors: true,
             later_kinds: settings.nemesis.clone(),
             settings: settings.clone(),
             seed: self.seed,

@@ -192,7 +192,8 @@ impl Statistics {
     }
 }
 
-/// The longest faults of `run` after whose end a call has succeeded.
+/// The longest faults of `run` after whose end a call has succeeded. A pause counts only if its
+/// process lives to wake up.
 pub fn longest_faults(run: &Run) -> LongestFaults {
     let successes = run.calls.iter().filter(|call| call.outcome() == Outcome::Ok);
     let last = successes.map(|call| call.last_step()).max().unwrap_or(0);
@@ -200,6 +201,9 @@ pub fn longest_faults(run: &Run) -> LongestFaults {
     let mut longest = LongestFaults::default();
     for step in &run.steps[..last] {
         if let Event::FaultBegins(fault) = step.event {
+            if fault.kind(false).kills() {
+                present.retain(|(other, _)| !matches!(*other, Fault::Pause { node } if Some(node) == fault.node()));
+            }
             present.push((fault, step.time));
         } else if let Event::FaultEnds(ended) = step.event
             && let Some(index) = present.iter().position(|(fault, _)| *fault == ended)

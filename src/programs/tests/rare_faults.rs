@@ -98,6 +98,9 @@ fn some_disk_errors_end_without_a_restart_on_request() {
     folder.expect(&stuck, 1, "s1's disk works again");
     let replayed = folder.expect("replay run.json --confirm-command", 0, "is violated");
     assert!(!replayed.contains("differ"), "{replayed}");
+    // Most crashes restart the server before the final calls can show that it is stuck.
+    let with_crashes = test("stuck", "--faults disk-error,crash,power-loss --seeds 2..4");
+    folder.expect(&with_crashes, 1, "s1's disk works again");
     for sound in ["none", "exits-late"] {
         let passed = folder.expect(&test(sound, "--seeds 0..6"), 0, " without a forced restart");
         assert!(!passed.contains(note), "{passed}");

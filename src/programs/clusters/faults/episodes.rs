@@ -52,7 +52,11 @@ fn draw_hold(
     if kinds.is_empty() || outage.fault.kind() == Nemesis::Command {
         return None;
     }
-    let kind = kinds[random.index(kinds.len())];
+    // A partition would drop the messages that are released while it lasts, and may outlast the
+    // delay of any slow link.
+    let is_partition = outage.fault.kind() == Nemesis::Partition;
+    let drawn = kinds[random.index(kinds.len())];
+    let kind = if is_partition { Nemesis::Partition } else { drawn };
     let peer = random.index(cluster.servers().len() - 1);
     let links = [HeldLinks::ToAll, HeldLinks::To(peer), HeldLinks::From(peer)][random.index(3)];
     let fault = match &outage.fault {
@@ -63,8 +67,7 @@ fn draw_hold(
         }
     };
     let end = outage.end?;
-    // A partition would drop the messages that are released while it lasts.
-    let earliest = if outage.fault.kind() == Nemesis::Partition { end } else { outage.begin };
+    let earliest = if is_partition { end } else { outage.begin };
     let latest = end + HOLD_LAG_MAX.min(end - outage.begin);
     let begin = outage.begin.saturating_sub(random.below(HOLD_LEAD_MAX));
     let mut release = earliest + 1 + random.below(latest - earliest);
@@ -72,6 +75,13 @@ fn draw_hold(
         release = release.min(begin + HOLD_LAG_MAX);
     }
     Some(PlannedFault { begin, end: Some(release), fault })
+}
+
+/// Whether `hold` is a slow link that may take the messages which one of the `earlier` faults
+/// releases. Together they would be slower than any link.
+fn prolongs_delay(hold: &PlannedFault<Fault>, earlier: &[PlannedFault<Fault>]) -> bool {
+    hold.fault.kind() == Nemesis::SlowLink
+        && earlier.iter().any(|it| it.fault.is_hold() && it.end >= Some(hold.begin))
 }
 
 /// The faults of the episodes in a load of this `duration`. They are those of the `supply`, in its
@@ -98,6 +108,7 @@ pub fn arrange(
         }
         if let Some(last) = faults.last()
             && let Some(hold) = draw_hold(cluster, last, &shape.hold_kinds, random)
+            && !prolongs_delay(&hold, &faults)
         {
             faults.push(PlannedFault { end: hold.end.min(Some(duration)), ..hold });
         }

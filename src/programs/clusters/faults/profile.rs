@@ -30,6 +30,8 @@ enum Schedule {
 pub struct Profile {
     /// The kinds of fault that the seed has after the first boot.
     pub kinds: Vec<Nemesis>,
+    /// Whether the seed may kill a server after the first boot, by a fault or after a disk error.
+    pub restarts_servers: bool,
     schedule: Schedule,
 }
 
@@ -47,10 +49,15 @@ fn schedule_of(seed: u64) -> Schedule {
 impl Profile {
     pub fn of(cluster: &Cluster, settings: &Settings, seed: u64) -> Profile {
         let mut kinds = settings.nemesis.clone();
+        // Any later restart would mend a server that is stuck after a disk error.
+        if cluster.survives_disk_errors && seed % 8 == 3 {
+            kinds.retain(|kind| !kind.kills() && *kind != Nemesis::Command);
+            return Profile { kinds, restarts_servers: false, schedule: Schedule::Independent };
+        }
         let outages = Vec::from_iter(kinds.iter().copied().filter(|kind| kind.is_outage()));
         // A required availability refers to the density that the test has asked for.
         if cluster.servers().len() < 2 || outages.is_empty() || settings.availability > 0.0 {
-            return Profile { kinds, schedule: Schedule::Independent };
+            return Profile { kinds, restarts_servers: true, schedule: Schedule::Independent };
         }
         let schedule = schedule_of(seed);
         // Any two consecutive seeds have every kind, and so does each of the first three.
@@ -59,7 +66,7 @@ impl Profile {
             let kept = outages[random.index(outages.len())];
             kinds.retain(|kind| *kind == kept || schedule != Schedule::Single && random.one_in(2));
         }
-        Profile { kinds, schedule }
+        Profile { kinds, restarts_servers: true, schedule }
     }
 
     /// The `settings` with only the kinds of fault and the targets of this profile.

@@ -110,6 +110,29 @@ fn no_profile_goes_beyond_the_faults_and_the_targets_of_the_test() {
 }
 
 #[test]
+fn a_hold_is_released_neither_into_its_partition_nor_into_a_slow_link_that_holds() {
+    let mut counts = [0, 0];
+    for plan in plans(3, "", &settings(&[Nemesis::Partition, Nemesis::Pause, Nemesis::SlowLink])) {
+        let (holds, others): (Vec<_>, Vec<_>) = plan.iter().partition(|it| it.fault.is_hold());
+        for hold in holds.iter().filter(|it| it.fault.kind() == Nemesis::SlowLink) {
+            let span = Some(hold.begin)..hold.end;
+            let mut slow = holds.iter().filter(|it| it.fault.kind() == Nemesis::SlowLink);
+            assert!(!slow.any(|it| span.contains(&it.end)), "{plan:?}");
+            // Its own outage begins at most 300 ms later.
+            let is_own = |it: &&&PlannedFault<Fault>| {
+                (hold.begin..hold.begin + 300 * MILLISECOND).contains(&it.begin)
+            };
+            let mut own = others.iter().filter(is_own);
+            assert!(own.any(|it| it.fault.kind() == Nemesis::Pause), "{plan:?}");
+        }
+        for hold in holds {
+            counts[usize::from(hold.fault.kind() == Nemesis::SlowLink)] += 1;
+        }
+    }
+    assert!(counts.iter().all(|count| *count > 50), "{counts:?}");
+}
+
+#[test]
 fn a_lone_server_and_a_required_availability_get_every_kind_in_every_seed() {
     let kinds = [Nemesis::Pause, Nemesis::Crash];
     let available = Settings { availability: 0.5, ..settings(&kinds) };

@@ -239,7 +239,8 @@ impl Draw {
         Effect::DiskError {
             error: if is_eio { DiskError::Eio } else { DiskError::Enospc },
             is_lasting: may_last && self.random.one_in(2),
-            has_no_restart: scope.surviving_nodes.contains(&visit.node) && self.random.one_in(2),
+            has_no_restart: scope.surviving_nodes.contains(&visit.node)
+                && (!scope.restarts_survivors || self.random.one_in(2)),
         }
     }
 

@@ -16,8 +16,10 @@ pub struct Scope {
     /// The nodes that aimed faults may hit.
     pub nodes: Vec<usize>,
     pub spared: Vec<Pattern>,
-    /// The nodes at which some disk errors end without a restart.
+    /// The nodes at which some or all disk errors end without a restart.
     pub surviving_nodes: Range<usize>,
+    /// Whether half of the disk errors of the `surviving_nodes` end with a restart, or else none.
+    pub restarts_survivors: bool,
     /// The length of the load.
     pub duration: Time,
     /// The times of the planned calls.
