@@ -77,7 +77,7 @@ pub fn leaders(cluster: &Cluster, run: &Run) -> Vec<Leadership> {
     let leadership = |(index, &(begin, node)): (usize, &(Time, usize))| {
         let death = run.events.iter().find(|timed| {
             let is_death = match &timed.event {
-                Event::FaultBegins(fault) => fault.kills() && fault.nodes().contains(&node),
+                Event::FaultBegins(fault) => fault.kills_node(node),
                 event => matches!(event, Event::Exit { node: exited, .. } if *exited == node),
             };
             is_death && timed.timestamp.time >= begin

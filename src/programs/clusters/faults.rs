@@ -181,6 +181,10 @@ impl Fault {
         matches!(self, Fault::Crash(_) | Fault::PowerLoss(_) | Fault::DiskError(_))
     }
 
+    pub fn kills_node(&self, node: usize) -> bool {
+        self.kills() && self.nodes().contains(&node)
+    }
+
     /// Whether this is a fault of the user with neither an `undo` nor a signal. It has no duration,
     /// unless its command stops the server.
     pub fn is_only_a_command(&self, cluster: &Cluster) -> bool {

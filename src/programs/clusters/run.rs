@@ -403,7 +403,7 @@ impl Run {
                 return false;
             };
             let end_of_process = self.events[*index..].iter().find(|timed| match &timed.event {
-                Event::FaultBegins(fault) => fault.kills() && fault.nodes().contains(&server),
+                Event::FaultBegins(fault) => fault.kills_node(server),
                 event => matches!(event, Event::Exit { node, .. } if *node == server),
             });
             let end = self.end_of_fault(*index);
@@ -524,8 +524,8 @@ impl Run {
     }
 
     /// The longest faults that have taken effect, and after which a call has succeeded. A fault of
-    /// the user without an `undo` has a duration only if it has stopped its server, and a pause only
-    /// if its process lives to wake up.
+    /// the user without an `undo` has a duration only if it has stopped its server, and a pause
+    /// only if its process lives to wake up.
     pub fn longest_faults(&self, cluster: &Cluster) -> LongestFaults {
         let last_success = self.last_success();
         let mut longest = LongestFaults::default();
@@ -540,9 +540,9 @@ impl Run {
                             |it| matches!(it.event, Event::Exit { node, .. } if node == target),
                         )
                 }
-                Fault::Pause(node) => !during.any(|it| {
-                    matches!(&it.event, Event::FaultBegins(other) if other.kills() && other.nodes().contains(&node))
-                }),
+                Fault::Pause(node) => !during.any(
+                    |it| matches!(&it.event, Event::FaultBegins(other) if other.kills_node(node)),
+                ),
                 _ => true,
             };
             let has_effect = self.has_hit(fault, *begin) || self.scripted.contains(&begin.position);

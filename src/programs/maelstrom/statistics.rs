@@ -201,8 +201,8 @@ pub fn longest_faults(run: &Run) -> LongestFaults {
     let mut longest = LongestFaults::default();
     for step in &run.steps[..last] {
         if let Event::FaultBegins(fault) = step.event {
-            if fault.kind(false).kills() {
-                present.retain(|(other, _)| !matches!(*other, Fault::Pause { node } if Some(node) == fault.node()));
+            if let Fault::Crash { node } | Fault::PowerLoss { node } = fault {
+                present.retain(|(other, _)| *other != Fault::Pause { node });
             }
             present.push((fault, step.time));
         } else if let Event::FaultEnds(ended) = step.event

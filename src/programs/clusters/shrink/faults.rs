@@ -1,10 +1,9 @@
 //! The candidates that remove many faults of a replicated system at once.
 //!
-//! Removing a fault changes all that follows it, such as the winner of each later election. So a
-//! candidate without an early fault often passes although that fault is not needed, and removing
-//! faults one by one needs luck in each step. These candidates first cut the end of the load, which
-//! needs none. The causes are then among the last faults, and each guess at them gets several
-//! schedules.
+//! A run takes seconds, so there is no time to remove faults one by one. These candidates first cut
+//! the end of the load, which leaves the run as it is until then. The causes are then among the
+//! last faults. Without the earlier ones, another server may win an election, so the guesses at the
+//! causes get several schedules.
 
 use std::collections::BTreeSet;
 
@@ -18,15 +17,17 @@ use crate::clusters::plan::Plan;
 use crate::harness::period::Period;
 use crate::harness::preemptions::LONG_DELAY_MAX;
 use crate::harness::settings::Nemesis;
-use crate::harness::time::Time;
+use crate::harness::time::{SECOND, Time};
 
 /// With fewer faults than this, the general passes are as good.
 const FAULTS_MIN: usize = 3;
 
-/// The guesses at the causes, in their order: the number of last occurrences that are kept, and
-/// what is added to the seed.
-const GUESSES: [(usize, u64); 9] =
-    [(1, 0), (2, 0), (3, 0), (1, 1), (2, 1), (4, 1), (2, 2), (3, 2), (1, 2)];
+/// The load that a guess keeps before its first fault. Most servers elect a leader in that time.
+const LEAD: Time = 2 * SECOND;
+
+/// The guesses that are tried under other schedules, in their order: the number of last occurrences
+/// that are kept, and what is added to the seed.
+const LATER_GUESSES: [(usize, u64); 5] = [(3, 1), (2, 1), (1, 1), (4, 2), (2, 2)];
 
 /// The times at which the faults of `plan` begin, or wait for their points. A hold belongs to the
 /// outage that follows it.
@@ -96,15 +97,21 @@ pub fn without_many(cluster: &Cluster, best: &Trace) -> Vec<Plan> {
     }
     let plan = aimed_at_leaders(cluster, best);
     let beginnings = beginnings(&plan);
-    let mut candidates = Vec::new();
-    for (kept, offset) in GUESSES {
-        let Some(&first) = beginnings.get(beginnings.len().saturating_sub(kept)) else { continue };
-        let mut candidate = plan.with(|plan| keep_from(plan, first));
-        candidate.seed = candidate.seed.wrapping_add(offset);
-        // Under another schedule, the violation may be complete later.
-        candidate.extra.is_cut = false;
-        candidates.push(candidate);
+    if beginnings.is_empty() {
+        return Vec::new();
     }
+    let guess = |kept: usize, offset: u64| {
+        let first = beginnings[beginnings.len().saturating_sub(kept)];
+        plan.with(|plan| {
+            keep_from(plan, first);
+            // A run costs as much as its simulated time.
+            plan.remove_time(&Period(0..first.saturating_sub(LEAD)));
+            plan.seed = plan.seed.wrapping_add(offset);
+            // Under another schedule, the violation may be complete later.
+            plan.extra.is_cut = false;
+        })
+    };
+    let mut candidates = vec![guess(1, 0), guess(2, 0), guess(beginnings.len().div_ceil(2), 0)];
     candidates.push(plan.with(|plan| plan.aims.faults.clear()));
     candidates.push(plan.with(|plan| plan.faults.retain(|planned| !planned.fault.is_hold())));
     for kind in Nemesis::ALL {
@@ -113,6 +120,7 @@ pub fn without_many(cluster: &Cluster, best: &Trace) -> Vec<Plan> {
             plan.aims.faults.retain(|fault| fault.effect.kind() != kind);
         }));
     }
+    candidates.extend(LATER_GUESSES.map(|(kept, offset)| guess(kept, offset)));
     candidates.retain(|candidate| (1..count).contains(&candidate.fault_count()));
     let mut distinct = Vec::new();
     for candidate in candidates {

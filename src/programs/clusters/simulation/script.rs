@@ -91,7 +91,7 @@ impl Simulation<'_> {
             self.act(&Action::Crash(name.clone()))?;
         }
         self.act(&action)?;
-        // The script does not wait for the end of a wait, so that it can react to its event at once.
+        // The end of a wait is not confirmed, so that the script can react to its event at once.
         if !matches!(action, Action::EndWait(_)) {
             self.notify_script(&Notice::Done, self.now + ACTION_TIME);
         }

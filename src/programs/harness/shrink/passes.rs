@@ -39,7 +39,7 @@ pub fn run_all<T: Test>(shrinker: &mut Shrinker<'_, T>) {
     try_own(shrinker, OwnPass::Cut);
     try_own(shrinker, OwnPass::LaterFaults);
     try_own(shrinker, OwnPass::Retarget);
-    while try_own(shrinker, OwnPass::ManyFaults) {}
+    remove_many_faults(shrinker);
     keep_needed_preemptions(shrinker);
     try_own(shrinker, OwnPass::Core);
     remove_parts(shrinker, false);
@@ -57,8 +57,25 @@ pub fn run_all<T: Test>(shrinker: &mut Shrinker<'_, T>) {
 /// better.
 fn try_own<T: Test>(shrinker: &mut Shrinker<'_, T>, pass: OwnPass) -> bool {
     let candidates = shrinker.test.candidates(pass, shrinker.best);
+    try_plans(shrinker, &candidates).is_some()
+}
+
+/// Accepts the first of the `candidates` that is better, and returns its index.
+fn try_plans<T: Test>(shrinker: &mut Shrinker<'_, T>, candidates: &[PlanOf<T>]) -> Option<usize> {
     let replace = |plan: &mut PlanOf<T>, number: usize| plan.clone_from(&candidates[number]);
-    shrinker.try_changes(candidates.len(), &[], &replace).is_some()
+    shrinker.try_changes(candidates.len(), &[], &replace)
+}
+
+/// Tries the candidates of [`OwnPass::ManyFaults`] until none is better. A smaller plan has some of
+/// the same ones, which are not run again.
+fn remove_many_faults<T: Test>(shrinker: &mut Shrinker<'_, T>) {
+    let mut rejected = Vec::new();
+    loop {
+        let mut candidates = shrinker.test.candidates(OwnPass::ManyFaults, shrinker.best);
+        candidates.retain(|candidate| !rejected.contains(candidate));
+        let Some(accepted) = try_plans(shrinker, &candidates) else { return };
+        rejected.extend(candidates.drain(..accepted));
+    }
 }
 
 /// The variants of a candidate under the next `count` seeds.
