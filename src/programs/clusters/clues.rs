@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use seedbed_support::digest::digest_of;
+use seedbed_support::small::by_insertion;
 use serde_json::Value;
 
 use super::cluster::Cluster;
@@ -46,6 +47,23 @@ pub fn missed_value<'a>(run: &'a Run, core: &[usize]) -> Option<MissedValue<'a>>
     let pair =
         |write| Some(MissedValue { write, read: calls().rfind(|it| misses(run, it, write))? });
     calls().filter_map(pair).max_by_key(|missed| missed.write.last_time())
+}
+
+/// The sentence that names the clients whose final reads do have an element that another read has
+/// `missed`, if there are any. The replicas have then diverged.
+pub fn divergence(cluster: &Cluster, run: &Run, missed: &MissedValue<'_>) -> Option<String> {
+    let element = &missed.write.request["value"];
+    let has_element = |call: &&Call| {
+        let elements = call.result().and_then(Value::as_array);
+        call.is_final() && elements.is_some_and(|all| all.contains(element))
+    };
+    let clients: BTreeSet<_> =
+        by_insertion(run.calls.iter().filter(has_element).map(|it| it.client));
+    if clients.is_empty() || !missed.read.is_final() || missed.write.function() != "add" {
+        return None;
+    }
+    let names = Vec::from_iter(clients.into_iter().map(|client| cluster.name_of(client)));
+    Some(format!("{element} is in the final reads of {}.", names.join(" and ")))
 }
 
 /// Whether `line` says that its server has become the leader.
@@ -111,15 +129,20 @@ pub fn kind_of(line: &LogLine) -> u64 {
     digest_of(&Vec::from_iter(words.filter(is_kept)))
 }
 
-/// The indices of the first lines of `run` whose kinds are not among the `usual` ones.
+/// The indices of the lines of `run` that are the first of a kind which is not among the `usual`
+/// ones. Of many, the earliest may show the cause, and the latest the violation.
 pub fn unusual_lines(run: &Run, usual: &BTreeSet<u64>) -> Vec<usize> {
-    const LINES_MAX: usize = 20;
+    const AT_EACH_END: usize = 10;
     let mut seen = BTreeSet::new();
     let is_new = |index: &usize| {
         let kind = kind_of(&run.logs[*index]);
         !usual.contains(&kind) && seen.insert(kind)
     };
-    (0..run.logs.len()).filter(is_new).take(LINES_MAX).collect()
+    let mut all = Vec::from_iter((0..run.logs.len()).filter(is_new));
+    if all.len() > 2 * AT_EACH_END {
+        all.drain(AT_EACH_END..all.len() - AT_EACH_END);
+    }
+    all
 }
 
 #[cfg(test)]
@@ -164,5 +187,8 @@ mod tests {
             "12:00:09 s2 votes twice",
         ]);
         assert_eq!(unusual_lines(&failing, &usual), [1, 3]);
+        let many = Vec::from_iter((1..=30).map(|length| "a".repeat(length)));
+        let many = run_with(&Vec::from_iter(many.iter().map(String::as_str)));
+        assert_eq!(unusual_lines(&many, &usual), Vec::from_iter((0..10).chain(20..30)));
     }
 }

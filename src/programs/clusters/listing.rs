@@ -306,6 +306,9 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
     lines.extend(selected.filter_map(|node| threads(cluster, run, node, full)));
     let mut lines = in_order(lines);
     lines.extend(trace.plan.busy_loops.iter().map(|it| format!("  {}", switches::busy_loop(it))));
+    let missed = clues::missed_value(run, trace.core());
+    let divergence = missed.and_then(|missed| clues::divergence(cluster, run, &missed));
+    lines.extend(divergence.map(|sentence| format!("  {sentence}")));
     lines.extend(run.stacks.advice().map(|advice| format!("  {advice}")));
     if calls.len() < run.calls.len() {
         let omitted = counted(run.calls.len() - calls.len(), "further call");

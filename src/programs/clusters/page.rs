@@ -77,15 +77,17 @@ fn circumstances(cluster: &Cluster, trace: &Trace, call: &Call) -> String {
 /// The HTML with which a page opens if a read misses a value: where that was acknowledged, and
 /// where it was missed.
 fn missed_value(cluster: &Cluster, trace: &Trace) -> String {
-    let Some(MissedValue { write, read }) = clues::missed_value(&trace.run, trace.core()) else {
-        return String::new();
-    };
+    let Some(missed) = clues::missed_value(&trace.run, trace.core()) else { return String::new() };
     let entry = |term: &str, call| {
         let line = escaped(&shortened(&listing::call(cluster, call), 120));
         let details = escaped(&circumstances(cluster, trace, call));
         format!("<dt>{term}</dt><dd><code>{line}</code><br>{details}</dd>")
     };
-    format!("<dl id='value'>{}{}</dl>", entry("Acknowledged", write), entry("Missed", read))
+    let mut entries = entry("Acknowledged", missed.write) + &entry("Missed", missed.read);
+    if let Some(sentence) = clues::divergence(cluster, &trace.run, &missed) {
+        entries += &format!("<dt>Diverged</dt><dd>{}</dd>", escaped(&sentence));
+    }
+    format!("<dl id='value'>{entries}</dl>")
 }
 
 /// All recorded events of the traffic, as lines of text.
