@@ -141,8 +141,8 @@ impl<O: Object> Cluster<O> {
         self.with(|it| it.file.starvation = Some(time.as_secs_f64()))
     }
 
-    /// Lets half of the [disk errors](Fault::DiskError) end without a restart. A server that has
-    /// not exited must then serve its clients again by itself.
+    /// Lets some [disk errors](Fault::DiskError) end without a restart. A server that has not
+    /// exited must then serve its clients again by itself.
     pub fn survives_disk_errors(self) -> Self {
         self.with(|it| it.file.survives_disk_errors = true)
     }

@@ -305,5 +305,5 @@ fn the_final_update_needs_only_one_client_and_hides_no_divergence() {
     eventual("s1").assert_holds();
     eventual("s2").assert_violated("eventual");
     let demanding = register_with_reader("s1").each_takes_writes().simulate(0..1);
-    assert_ne!(demanding.verdict(), seedbed_cluster::Verdict::Holds);
+    demanding.assert_violated("the cluster serves calls when it has no fault");
 }

@@ -80,9 +80,10 @@ impl Gap<'_> {
         let unused = unused_kinds(totals);
         let is_used = |kind: Nemesis| !unused.contains(&kind);
         let is_untested = |kind: &&Nemesis| is_used(**kind) && !totals.has_tested(**kind);
+        let is_outage = |kind: &Nemesis| is_used(*kind) && kind.is_outage();
         if let Some(message) = subject.required_assertions.iter().find(|it| runs(it) < Some(1)) {
             Some(Gap::Assertion { message, is_reported: runs(message).is_some() })
-        } else if subject.has_leader && *aimed == 0 {
+        } else if subject.has_leader && *aimed == 0 && settings.nemesis.iter().any(is_outage) {
             Some(Gap::Leader)
         } else if let Some(kind) = settings.nemesis.iter().find(is_untested) {
             Some(Gap::Fault(*kind))

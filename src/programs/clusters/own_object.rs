@@ -1,7 +1,8 @@
 //! The sequential object that a `#[test]` brings itself, with the generator of its calls.
 //!
-//! Both are code, so no trace stores them. A request has the whole operation as `op`. For listings
-//! and counts, it also has the name of the operation's variant as `f`, and its fields as `value`.
+//! Both are code, so no trace stores them. A request has the whole operation as `op`, and says
+//! whether that `is_update`. For listings and counts, it also has the name of the operation's
+//! variant as `f`, and its fields as `value`.
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
@@ -76,6 +77,7 @@ impl OwnObject {
         let mut request =
             self.0.request(&mut Choices { random: Random::new(seed, ("call", number)), number });
         request["number"] = number.into();
+        request["is_update"] = (!self.is_read(&request)).into();
         request
     }
 

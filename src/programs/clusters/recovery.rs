@@ -163,7 +163,7 @@ pub fn outages(
         // A client gets to these final calls only after others have shown that it can be served.
         let is_follow_up = !cluster.has_own_history(last.client)
             && (matches!(last.function(), "cas" | "dequeue")
-                || last.writes() && cluster.each_takes_writes);
+                || last.updates() && cluster.each_takes_writes);
         let mut earlier = run.calls.iter().filter(|it| is_follow_up || it.client == last.client);
         Outage { call: index, was_served: earlier.any(|it| it.has_succeeded() && is_like(it)) }
     };

@@ -353,6 +353,11 @@ impl Call {
         }
     }
 
+    /// Whether this call [writes](Self::writes), or updates the test's own object.
+    pub fn updates(&self) -> bool {
+        self.writes() || self.request["is_update"] == true
+    }
+
     pub fn last_time(&self) -> Time {
         self.end.as_ref().map_or(self.invoked.time, |end| end.timestamp.time)
     }
@@ -409,8 +414,17 @@ impl Run {
             let end = self.end_of_fault(*index);
             let is_evidence =
                 |call: &Call| call.has_succeeded() && end.is_some_and(|end| end < call.invoked);
+            // A later error may be the cause of the exit, and so mend what this one has left stuck.
+            let has_later_error = |exit: Timestamp| {
+                let mut later =
+                    self.events[index + 1..].iter().take_while(|it| it.timestamp < exit);
+                later.any(|it| it.event == begin.event)
+            };
             match end_of_process {
-                Some(timed) => matches!(timed.event, Event::Exit { is_requested: false, .. }),
+                Some(TimedEvent { event, timestamp, .. }) => {
+                    matches!(event, Event::Exit { is_requested: false, .. })
+                        && !has_later_error(*timestamp)
+                }
                 None => self.calls.iter().any(is_evidence),
             }
         };
@@ -485,7 +499,7 @@ impl Run {
     /// Whether the last writes of `client` fail: ten after one that has succeeded, or else three,
     /// among which is a final one.
     pub fn has_stopped_writing(&self, client: usize) -> bool {
-        let is_own = |call: &&Call| call.client == client && call.writes();
+        let is_own = |call: &&Call| call.client == client && call.updates();
         let writes = || self.calls.iter().rev().filter(is_own);
         let failures = writes().take_while(|call| !call.has_succeeded()).count();
         failures >= 10 && failures < writes().count()
@@ -523,9 +537,18 @@ impl Run {
         self.last_answer.or(self.calls.iter().rfind(|it| it.has_succeeded()).map(Call::last_time))
     }
 
+    /// Whether a fault that kills `node` is present at any time of the `period`.
+    fn is_killed_within(&self, node: usize, period: Range<Timestamp>) -> bool {
+        self.events.iter().enumerate().any(|(index, timed)| {
+            matches!(&timed.event, Event::FaultBegins(fault) if fault.kills_node(node))
+                && timed.timestamp < period.end
+                && self.end_of_fault(index).is_none_or(|end| period.start < end)
+        })
+    }
+
     /// The longest faults that have taken effect, and after which a call has succeeded. A fault of
     /// the user without an `undo` has a duration only if it has stopped its server, and a pause
-    /// only if its process lives to wake up.
+    /// only if one process lives through it.
     pub fn longest_faults(&self, cluster: &Cluster) -> LongestFaults {
         let last_success = self.last_success();
         let mut longest = LongestFaults::default();
@@ -540,9 +563,7 @@ impl Run {
                             |it| matches!(it.event, Event::Exit { node, .. } if node == target),
                         )
                 }
-                Fault::Pause(node) => !during.any(
-                    |it| matches!(&it.event, Event::FaultBegins(other) if other.kills_node(node)),
-                ),
+                Fault::Pause(node) => !self.is_killed_within(node, *begin..end),
                 _ => true,
             };
             let has_effect = self.has_hit(fault, *begin) || self.scripted.contains(&begin.position);

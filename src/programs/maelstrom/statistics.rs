@@ -192,19 +192,25 @@ impl Statistics {
     }
 }
 
-/// The longest faults of `run` after whose end a call has succeeded. A pause counts only if its
-/// process lives to wake up.
+/// The longest faults of `run` after whose end a call has succeeded. A pause counts only if
+/// one process lives through it.
 pub fn longest_faults(run: &Run) -> LongestFaults {
     let successes = run.calls.iter().filter(|call| call.outcome() == Outcome::Ok);
     let last = successes.map(|call| call.last_step()).max().unwrap_or(0);
-    let mut present = Vec::new();
+    let mut present: Vec<(Fault, Time)> = Vec::new();
     let mut longest = LongestFaults::default();
     for step in &run.steps[..last] {
         if let Event::FaultBegins(fault) = step.event {
             if let Fault::Crash { node } | Fault::PowerLoss { node } = fault {
                 present.retain(|(other, _)| *other != Fault::Pause { node });
             }
-            present.push((fault, step.time));
+            let is_down = |node| {
+                let kills = [Fault::Crash { node }, Fault::PowerLoss { node }];
+                present.iter().any(|(other, _)| kills.contains(other))
+            };
+            if !matches!(fault, Fault::Pause { node } if is_down(node)) {
+                present.push((fault, step.time));
+            }
         } else if let Event::FaultEnds(ended) = step.event
             && let Some(index) = present.iter().position(|(fault, _)| *fault == ended)
         {

@@ -228,8 +228,10 @@ impl Draw {
 
     /// Whether `visit` gets the disk error at the seed's rare kind of call.
     fn is_due_at_rare_call(&mut self, scope: &Scope, visit: &Visit) -> bool {
+        // The seeds without restarts are eight apart, and take turns among themselves.
+        let turn = scope.seed % 4 + if scope.restarts_survivors { 0 } else { scope.seed / 8 };
         visit.stage == Stage::Running
-            && visit.call == RARE_CALLS[(scope.seed % 4) as usize]
+            && visit.call == RARE_CALLS[(turn % 4) as usize]
             && visit.kinds.contains(&Nemesis::DiskError)
             && self.rare_error_from.take_if(|from| Some(*from) <= visit.time).is_some()
     }
