@@ -107,7 +107,10 @@ impl<'a> Refute<'a> for Sessions<'a, '_> {
     }
 
     fn refutes(&mut self, constraints: &[Constraint], limits: Limits) -> (Option<bool>, u64) {
-        let (found, steps) = interleave(self.history, constraints, limits);
+        let mut search = Search::new(self.history, constraints, limits);
+        // With free calls, many configurations share a prefix, and one step may compare them all.
+        search.counts_comparisons = true;
+        let (found, steps) = finish(search);
         let refuted = match found {
             Interleaving::Order(_) => Some(false),
             Interleaving::None => Some(true),
@@ -124,9 +127,13 @@ fn interleave(
     constraints: &[Constraint],
     limits: Limits,
 ) -> (Interleaving, u64) {
-    let mut search = Search::new(history, constraints, limits);
+    finish(Search::new(history, constraints, limits))
+}
+
+/// Runs a search, and returns its result and the number of its steps.
+fn finish(mut search: Search<'_, '_>) -> (Interleaving, u64) {
     let end = search.run();
-    let steps = search.steps.min(limits.steps);
+    let steps = search.effort().min(search.limits.steps);
     let order = search.order.into_iter().map(|call| call as usize).collect();
     let found = match end {
         Some(true) => Interleaving::Order(order),
@@ -165,6 +172,8 @@ struct Search<'a, 'b> {
     order: Vec<u32>,
     seen: Seen,
     steps: u64,
+    /// Whether the comparisons of configurations count against the limit of steps.
+    counts_comparisons: bool,
     limits: Limits,
 }
 
@@ -210,8 +219,16 @@ impl<'a, 'b> Search<'a, 'b> {
             order: Vec::new(),
             seen: Seen::new(same, width),
             steps: 0,
+            counts_comparisons: false,
             limits,
         }
+    }
+
+    /// The steps that count against the limit.
+    fn effort(&self) -> u64 {
+        const COMPARISONS_PER_STEP: u64 = 16;
+        let comparisons = if self.counts_comparisons { self.seen.comparisons } else { 0 };
+        self.steps + comparisons / COMPARISONS_PER_STEP
     }
 
     /// Whether an order exists; `None` if the search reached its limits.
@@ -238,7 +255,7 @@ impl<'a, 'b> Search<'a, 'b> {
                 continue;
             };
             self.steps += 1;
-            if self.steps > self.limits.steps || self.is_full() {
+            if self.effort() > self.limits.steps || self.is_full() {
                 return None;
             }
             self.words.extend_from_within((self.levels.len() - 1) * self.width..);

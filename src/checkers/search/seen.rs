@@ -21,12 +21,14 @@ pub struct Seen {
     /// with its prefix.
     table: Vec<u32>,
     beginnings: usize,
+    /// How often a new configuration was compared with a known one that has its prefix.
+    pub comparisons: u64,
 }
 
 impl Seen {
     /// An empty set.
     pub fn new(same: usize, width: usize) -> Self {
-        Seen { same, width, words: Vec::new(), table: vec![0; 64], beginnings: 0 }
+        Seen { same, width, words: Vec::new(), table: vec![0; 64], beginnings: 0, comparisons: 0 }
     }
 
     /// The first word of each configuration.
@@ -66,6 +68,7 @@ impl Seen {
         let first = self.table[place];
         let mut entry = first;
         while entry != 0 {
+            self.comparisons += 1;
             let start = self.start(entry);
             let known = &mut self.words[start..=start + self.width];
             let pairs = || words[self.same..].iter().zip(&known[self.same..]);
