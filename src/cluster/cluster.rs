@@ -118,8 +118,8 @@ impl Cluster {
     /// operation from its [`Choices`], and must keep no state.
     ///
     /// A client gets each operation with the [`Reply`](crate::Reply) for its response. After the
-    /// recovery, each client repeats the last 32 distinct read-only operations of the load. Then
-    /// one client must get a response to a new update.
+    /// recovery, each client repeats the last 32 distinct read-only operations of the load. Then,
+    /// for each kind of update, one client must get a response to a new one, and reads again.
     ///
     /// # Panics
     /// If the cluster has a client already.

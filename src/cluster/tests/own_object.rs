@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use seedbed::judge::object::Object;
 use seedbed::judge::object::register::{self, Register};
+use seedbed::judge::object::{CasRegister, Object, cas_register};
 use seedbed::prelude::*;
 use seedbed_cluster::objects::{Choices, Own};
 use seedbed_cluster::{Cluster, Fault, Node};
@@ -227,46 +228,103 @@ fn an_unknown_model_is_refused() {
     service(Hall(SEATS), true).model("linearisable").simulate(0..1).assert_holds();
 }
 
-/// A service that serves no booking from its start with this `number` on, which counts from 1.
-fn read_only_from(number: usize) -> Cluster<Own<Hall>> {
+/// How a register is broken after a restart.
+#[derive(Clone, Copy, PartialEq)]
+enum Damage {
+    Nothing,
+    /// It refuses each update.
+    ReadOnly,
+    /// It refuses one of its two kinds of update.
+    RefusesCas,
+    /// It acknowledges writes, and drops them.
+    DropsWrites,
+}
+
+fn draw_register_call(choices: &mut Choices) -> cas_register::Op<u64> {
+    match choices.below(3) {
+        0 => cas_register::Op::Write(choices.number()),
+        1 => cas_register::Op::cas(0, choices.number()),
+        _ => cas_register::Op::Read,
+    }
+}
+
+/// A durable register, which a script restarts once after the load.
+fn restarted_register(
+    damage: Damage,
+    draw: fn(&mut Choices) -> cas_register::Op<u64>,
+) -> Cluster<Own<CasRegister<u64>>> {
     let main = async move |node| {
-        let starts: usize = crate::service::count(true).parse().unwrap();
-        let seats = Arc::new(Mutex::new(Seats::new()));
-        serve(node, move |line| match serde_json::from_str(line).unwrap() {
-            Request::Book { .. } if starts >= number => "refused".to_owned(),
-            // No seat is ever free, so a crash loses nothing.
-            request => serde_json::json!(answer(&Hall(0), &mut seats.lock().unwrap(), &request))
-                .to_string(),
+        let damage = if crate::service::count(true) == "1" { Damage::Nothing } else { damage };
+        serve(node, move |line| {
+            let op = serde_json::from_str(line).unwrap();
+            match (damage, &op) {
+                (_, cas_register::Op::Read) => {}
+                (Damage::ReadOnly, _) | (Damage::RefusesCas, cas_register::Op::Cas { .. }) => {
+                    return "refused".to_owned();
+                }
+                _ => {}
+            }
+            let mut value = fs::read_to_string("value").map_or(0, |text| text.parse().unwrap());
+            let response = CasRegister { initial: 0 }.apply(&mut value, &op);
+            if damage != Damage::DropsWrites {
+                fs::write("value", value.to_string()).unwrap();
+            }
+            serde_json::to_string(&response).unwrap()
         })
         .await
     };
-    let cluster = short().preemptions(false).faults([Fault::Crash]).spare_point("all");
-    cluster.servers(["s1"], PORT, main).history_of(Hall(0), draw_request).clients(
-        1,
-        async |mut client| {
-            while let Some((request, reply)) = client.next().await {
-                match ask(&serde_json::to_string(&request).unwrap())
-                    .await
-                    .map(|it| serde_json::from_str(&it))
-                {
-                    Some(Ok(response)) => reply.returns(response),
-                    _ => reply.fail("refused"),
-                }
+    let cluster = Cluster::new().duration(Duration::from_secs(1)).rate(20.0).preemptions(false);
+    let cluster = cluster.servers(["s1"], PORT, main).history_of(CasRegister { initial: 0 }, draw);
+    let cluster = cluster.clients(1, async |mut client| {
+        while let Some((op, reply)) = client.next().await {
+            match ask(&serde_json::to_string(&op).unwrap())
+                .await
+                .map(|it| serde_json::from_str(&it))
+            {
+                Some(Ok(response)) => reply.returns(response),
+                Some(Err(_)) => reply.fail("refused"),
+                None => reply.unknown("no response"),
             }
-        },
-    )
+        }
+    });
+    cluster.blocking_script(|script| {
+        std::thread::sleep(Duration::from_millis(1500));
+        script.crash("s1");
+        script.start("s1");
+    })
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_service_that_only_serves_reads_does_not_pass() {
-    read_only_from(usize::MAX).simulate(0..4).assert_holds();
-    for number in [1, 2] {
-        assert_ne!(
-            read_only_from(number).simulate(0..4).verdict(),
-            seedbed_cluster::Verdict::Holds
-        );
+fn each_kind_of_update_must_succeed_and_be_read_after_the_last_fault() {
+    let simulate = |damage| restarted_register(damage, draw_register_call).simulate(0..1);
+    simulate(Damage::Nothing).assert_holds();
+    simulate(Damage::DropsWrites).assert_violated("linearizable");
+    for damage in [Damage::ReadOnly, Damage::RefusesCas] {
+        simulate(damage).assert_violated("the cluster serves calls when it has no fault");
     }
+}
+
+#[test]
+fn a_run_is_vacuous_if_no_response_depends_on_an_update() {
+    let only_writes = |choices: &mut Choices| cas_register::Op::Write(choices.number());
+    for draw in [only_writes, |_: &mut Choices| cas_register::Op::Read] {
+        let report = restarted_register(Damage::Nothing, draw).simulate(0..1);
+        assert_eq!(report.verdict(), seedbed_cluster::Verdict::Vacuous);
+    }
+}
+
+#[test]
+fn a_run_is_vacuous_if_its_client_never_asks_the_server() {
+    let cluster = short().preemptions(false).history_of(Hall(SEATS), draw_request);
+    let cluster = cluster.servers(["s1"], PORT, async |node| box_office(node, true).await);
+    let cluster = cluster.clients(1, async |mut client| {
+        let mut seats = Seats::new();
+        while let Some((request, reply)) = client.next().await {
+            reply.returns(answer(&Hall(SEATS), &mut seats, &request));
+        }
+    });
+    assert_eq!(cluster.simulate(0..1).verdict(), seedbed_cluster::Verdict::Vacuous);
 }
 
 /// A register on `s1`, which `c1` uses. `c2` can only read, at `replica`. `s2` never gets a value.

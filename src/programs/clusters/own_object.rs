@@ -25,6 +25,11 @@ pub(super) fn models(cluster: &Cluster) -> Vec<&str> {
     cluster.model.as_deref().unwrap_or("linearizable").split(',').map(str::trim).collect()
 }
 
+/// Whether `request` is one of an own object, and not read-only.
+pub(super) fn is_update(request: &Value) -> bool {
+    request["is_update"] == true
+}
+
 /// The source of the random choices for one call.
 pub struct Choices {
     random: Random,
@@ -41,6 +46,7 @@ impl Choices {
     ///
     /// # Panics
     /// If `end` is 0.
+    #[track_caller]
     pub fn below(&mut self, end: u64) -> u64 {
         assert!(end > 0, "there is nothing to choose from");
         self.random.below(end)
@@ -77,24 +83,22 @@ impl OwnObject {
         let mut request =
             self.0.request(&mut Choices { random: Random::new(seed, ("call", number)), number });
         request["number"] = number.into();
-        request["is_update"] = (!self.is_read(&request)).into();
+        request["is_update"] = (self.0.reads(&request) != Some(true)).into();
         request
     }
 
-    /// The first request from this `number` on that is not read-only, if one comes soon.
-    pub(super) fn update(&self, seed: u64, number: u64) -> Value {
+    /// The first update from this `number` on with the operation of `like`. If none comes soon,
+    /// that is `like` itself.
+    pub(super) fn update_like(&self, like: &Value, seed: u64, number: u64) -> Value {
         const DRAWS_MAX: u64 = 1_000;
         let mut all = (number..number + DRAWS_MAX).map(|number| self.request(seed, number));
-        all.find(|request| !self.is_read(request)).unwrap_or_else(|| self.request(seed, number))
+        let is_alike = |request: &Value| is_update(request) && request["f"] == like["f"];
+        all.find(is_alike).unwrap_or_else(|| like.clone())
     }
 
     /// Whether the object still has the operation of a stored `request`.
     pub(super) fn has_operation(&self, request: &Value) -> bool {
         self.0.reads(request).is_some()
-    }
-
-    pub(super) fn is_read(&self, request: &Value) -> bool {
-        self.0.reads(request) == Some(true)
     }
 
     /// The worst verdict of the models of `cluster` on the history of `run`.

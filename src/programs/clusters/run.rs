@@ -355,7 +355,7 @@ impl Call {
 
     /// Whether this call [writes](Self::writes), or updates the test's own object.
     pub fn updates(&self) -> bool {
-        self.writes() || self.request["is_update"] == true
+        self.writes() || super::own_object::is_update(&self.request)
     }
 
     pub fn last_time(&self) -> Time {

@@ -178,9 +178,10 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
             format!("the final {} of {} fails", call.function(), test.cluster.name_of(call.client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
-    // The judge of an object's history has its own rules of evidence.
+    // The judge of an object's history has its own rules of evidence, if there was any traffic.
+    let is_judged = test.cluster.object.is_some() && run.packets > 0;
     let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
-    if run.are_servers_unheard && test.cluster.object.is_none() && !has_only_invariants {
+    if run.are_servers_unheard && !is_judged && !has_only_invariants {
         let reason = if test.cluster.has_only_script() {
             "no server answers the script"
         } else {
@@ -190,12 +191,15 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     }
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();
     let mut functions: BTreeSet<_> = by_insertion(of_workload);
-    // Nothing reads the final update of an own object, so that is no evidence.
+    // A final update of an own object has met no fault, so it is no evidence.
     let counts = |call: &&Call| test.own_object().is_none() || !call.is_final();
-    if let Some(object) = test.own_object() {
-        let is_update = |call: &Call| !object.is_read(&call.request);
+    if test.own_object().is_some() {
+        let is_update = |call: &Call| super::own_object::is_update(&call.request);
         if run.calls.iter().any(is_update) && !successes().filter(counts).any(is_update) {
-            return Some(Verdict::vacuous(Skip::TypeNeverSucceeds, "no update succeeds"));
+            return Some(Verdict::vacuous(
+                Skip::TypeNeverSucceeds,
+                "no update of the load succeeds",
+            ));
         }
     }
     functions.extend(run.calls.iter().filter(counts).map(Call::function));

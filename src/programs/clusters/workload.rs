@@ -9,7 +9,7 @@ use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
-use super::own_object::OwnObject;
+use super::own_object::{self, OwnObject};
 use crate::harness::front_end::Setting;
 use crate::harness::settings::Settings;
 
@@ -65,8 +65,11 @@ const OBJECTS: [(&str, Kind, &[&str]); 13] = [
 pub enum FinalCall {
     /// The client makes this request.
     Request(Value),
-    /// The client makes an update of the test's own object that is new in each attempt.
-    Generated,
+    /// The client makes an update of the test's own object, which is the same operation as this
+    /// request of the load. Its arguments are new in each attempt.
+    Generated {
+        like: Value,
+    },
     /// The client enqueues a value that is new in each attempt.
     Enqueue,
     /// The client makes the request of [`Workload::final_write`] with this key, and a value that is
@@ -265,23 +268,7 @@ impl Workload {
             Kind::UniqueIds => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "generate", "final": true }))])]
             }
-            Kind::Own => {
-                let mut seen = BTreeSet::new();
-                let is_read =
-                    |it: &Value| self.own_object.as_ref().is_some_and(|own| own.is_read(it));
-                let reads =
-                    made.iter().rev().filter(|it| is_read(it) && seen.insert(it["op"].to_string()));
-                let as_final = |request: &&Value| {
-                    let mut request = (*request).clone();
-                    request["final"] = true.into();
-                    FinalCall::Request(request)
-                };
-                let reads = reads.take(OWN_FINAL_READS_MAX).map(as_final).collect();
-                vec![
-                    each(reads),
-                    Round { callers: self.writers, calls: vec![FinalCall::Generated] },
-                ]
-            }
+            Kind::Own => self.final_rounds_of_own_object(made),
             Kind::Steps => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "step", "final": true }))])]
             }
@@ -295,6 +282,29 @@ impl Workload {
                 vec![each(vec![FinalCall::Release]), Round { callers: Callers::InTurn, calls }]
             }
         }
+    }
+
+    /// The last reads of the load again, and then for each kind of update a new one. The client
+    /// whose update succeeds repeats those reads once more, so that a lost update shows.
+    fn final_rounds_of_own_object(&self, made: &[&Value]) -> Vec<Round> {
+        let (updates, reads): (Vec<&Value>, Vec<&Value>) =
+            made.iter().rev().partition(|request| own_object::is_update(request));
+        let as_final = |request: &Value| {
+            let mut request = request.clone();
+            request["final"] = true.into();
+            FinalCall::Request(request)
+        };
+        let mut operations = BTreeSet::new();
+        let reads = reads.into_iter().filter(|read| operations.insert(read["op"].to_string()));
+        let reads = Vec::from_iter(reads.take(OWN_FINAL_READS_MAX).map(as_final));
+        let mut rounds = vec![Round { callers: Callers::All, calls: reads.clone() }];
+        let mut kinds = BTreeSet::new();
+        for update in updates.into_iter().filter(|update| kinds.insert(update["f"].to_string())) {
+            let mut calls = vec![FinalCall::Generated { like: update.clone() }];
+            calls.extend(reads.iter().cloned());
+            rounds.push(Round { callers: self.writers, calls });
+        }
+        rounds
     }
 
     /// The request that follows all final reads, and shows that the cluster still accepts a write.

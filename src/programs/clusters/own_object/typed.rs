@@ -94,7 +94,7 @@ impl<O: Object, G> Typed<O, G> {
             // An update after the final reads would make those reads seem early.
             if call.is_final() && !self.object.reads(&op) && model.needs.contains(&Need::Quiescence)
             {
-                continue;
+                break;
             }
             let process = call.process as u32;
             let invoked = call.invoked.position;
@@ -112,6 +112,7 @@ impl<O: Object, G> Typed<O, G> {
             let reason = "no call has returned a result that could be wrong";
             return Ok(Verdict::vacuous(Skip::NotApplicable, reason));
         }
+        let has_evidence = self.shows_an_update(&calls);
         let final_phase = run.events.iter().find(|timed| timed.event == Event::FinalPhase);
         let quiescence = final_phase.map(|timed| Mark {
             what: SystemEvent::Quiescence,
@@ -121,6 +122,38 @@ impl<O: Object, G> Typed<O, G> {
         });
         let history = History::of_recorded(calls)
             .with_failed_and_marks(Vec::new(), Vec::from_iter(quiescence));
-        Ok(verdict_of(model, &Calls::new(&self.object, &history, Assumptions::default()), &indices))
+        let calls = Calls::new(&self.object, &history, Assumptions::default());
+        Ok(match verdict_of(model, &calls, &indices) {
+            Verdict::Holds if !has_evidence => Verdict::vacuous(
+                Skip::NotApplicable,
+                "no response depends on an update: the object allows each in its initial state",
+            ),
+            verdict => verdict,
+        })
+    }
+
+    /// Whether some response shows that an update has taken effect. It does if the initial state
+    /// does not allow it, or if the update before it has ruled out its own response, as a unique id
+    /// does. Otherwise a service without any state would pass.
+    fn shows_an_update(&self, calls: &[Call<O::Op, O::Ret>]) -> bool {
+        let initial = self.object.init();
+        let answered = calls.iter().filter_map(|call| Some((&call.op, call.ret.as_ref()?)));
+        if answered.clone().any(|(op, ret)| self.states_after(&initial, op, ret).is_empty()) {
+            return true;
+        }
+        let updates = Vec::from_iter(answered.filter(|(op, _)| !self.object.reads(op)));
+        updates.array_windows().any(|[(first, ret), (second, _)]| {
+            let rules_out = |state: &O::State| self.states_after(state, second, ret).is_empty();
+            !rules_out(&initial) && self.states_after(&initial, first, ret).iter().any(rules_out)
+        })
+    }
+
+    /// The states in which `op` may leave the object, if it gives the response `ret` in `state`.
+    fn states_after(&self, state: &O::State, op: &O::Op, ret: &O::Ret) -> Vec<O::State> {
+        if let Some(states) = self.object.next_states(state, op, Some(ret)) {
+            return states;
+        }
+        let mut next = state.clone();
+        if self.object.apply(&mut next, op) == *ret { vec![next] } else { Vec::new() }
     }
 }

@@ -298,10 +298,11 @@ impl Simulation<'_> {
         };
         let request = match self.final_calls.turns[&client].calls.front() {
             Some(FinalCall::Request(request)) => request.clone(),
-            Some(FinalCall::Generated) => {
+            Some(FinalCall::Generated { like }) => {
                 let object = self.test.own_object().expect("only an own object has such calls");
                 let numbers = self.run.calls.iter().filter_map(|it| it.request["number"].as_u64());
-                let mut request = object.update(self.plan.seed, numbers.max().unwrap_or(0) + 1);
+                let mut request =
+                    object.update_like(like, self.plan.seed, numbers.max().unwrap_or(0) + 1);
                 request["final"] = true.into();
                 request
             }
@@ -388,7 +389,7 @@ impl Simulation<'_> {
                 turn.calls = [read, FinalCall::Cas { key: key.clone() }].into();
             }
             // The other clients may talk to read-only replicas.
-            if matches!(served, Some(FinalCall::Write { .. } | FinalCall::Generated)) {
+            if matches!(served, Some(FinalCall::Write { .. } | FinalCall::Generated { .. })) {
                 let others = self.final_calls.turns.iter_mut().filter(|it| *it.0 != client);
                 others.for_each(|(_, turn)| turn.calls.clear());
             }
