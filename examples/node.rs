@@ -1,132 +1,117 @@
 //! One node of a small cluster on UDP sockets. `node ME DIRECTORY PORT PORT PORT` runs the node
 //! with the number ME, and prints its steps until its standard input is closed. Start one process
 //! for each port. A restarted node recovers from its disk, and its clients make new calls.
-//! `docs/designs/run-on-sockets.md` describes the runtime.
 //!
-//! Build the example without `--cfg madsim`, which this repository sets for its own tests:
-//! `RUSTFLAGS= CARGO_TARGET_DIR=target/sockets cargo run --example node -- 0 /tmp 7001 7002 7003`
+//! The protocol is a counter at node 0. Every node sends requests there, and retransmits them until
+//! it has a reply. The calls come from the workload, so this example uses `serve` and no handle.
 
-#[cfg(madsim)]
-fn main() {
-    eprintln!("this build uses madsim, which has no real sockets; build the example with");
-    eprintln!("RUSTFLAGS= CARGO_TARGET_DIR=target/sockets cargo build --example node");
-    std::process::exit(2);
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+
+use seedbed::prelude::*;
+use seedbed::runtime::{Place, serve};
+use serde::{Deserialize, Serialize};
+
+/// The type of a count.
+type Number = u32;
+
+#[derive(Debug, Hash)]
+struct Counter {
+    counted: Counted,
+    open_calls: BTreeMap<CallId, Number>,
 }
 
-#[cfg(not(madsim))]
-fn main() {
-    if let Err(reason) = sockets::run() {
-        eprintln!("node: {reason}");
-        std::process::exit(2);
-    }
+/// The durable state: the count, and the result of each call, which deduplicates requests.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+struct Counted {
+    count: Number,
+    after: BTreeMap<CallId, Number>,
 }
 
-/// A counter at node 0. Every node sends requests there, and retransmits them until it has a reply.
-#[cfg(not(madsim))]
-mod sockets {
-    use std::collections::BTreeMap;
-    use std::io::Write;
-    use std::net::{Ipv4Addr, SocketAddr};
-    use std::path::Path;
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+enum Msg {
+    Count(CallId, Number),
+    Counted(CallId, Number),
+}
 
-    use seedbed::prelude::*;
-    use seedbed::runtime::{Place, serve};
-    use serde::{Deserialize, Serialize};
+const COUNTER: NodeId = NodeId(0);
 
-    /// The type of a count.
-    type Number = u32;
+impl Protocol for Counter {
+    types!(Msg = Msg, Timer = CallId, Disk = Counted, Op = Number, Ret = Number);
 
-    #[derive(Debug, Hash)]
-    struct Counter {
-        counted: Counted,
-        open_calls: BTreeMap<CallId, Number>,
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        // A save from before a crash may be only in the page cache.
+        ctx.sync();
+        Counter { counted: ctx.disk().clone(), open_calls: BTreeMap::new() }
     }
 
-    /// The durable state: the count, and the result of each call, which deduplicates requests.
-    #[derive(
-        Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-    )]
-    struct Counted {
-        count: Number,
-        after: BTreeMap<CallId, Number>,
-    }
-
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-    enum Msg {
-        Count(CallId, Number),
-        Counted(CallId, Number),
-    }
-
-    const COUNTER: NodeId = NodeId(0);
-
-    impl Protocol for Counter {
-        types!(Msg = Msg, Timer = CallId, Disk = Counted, Op = Number, Ret = Number);
-
-        fn boot(ctx: &mut Context<Self>) -> Self {
-            // A save from before a crash may be only in the page cache.
-            ctx.sync();
-            Counter { counted: ctx.disk().clone(), open_calls: BTreeMap::new() }
-        }
-
-        fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
-            match input {
-                Input::Call(call, more) => {
-                    self.open_calls.insert(call, more);
-                    ctx.send(COUNTER, Msg::Count(call, more));
-                    ctx.arm(call, 5);
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Input::Call(call, more) => {
+                self.open_calls.insert(call, more);
+                ctx.send(COUNTER, Msg::Count(call, more));
+                ctx.arm(call, 5);
+            }
+            Input::Fired(call) => {
+                ctx.send(COUNTER, Msg::Count(call, self.open_calls[&call]));
+                ctx.arm(call, 5);
+            }
+            Input::Recv(from, Msg::Count(call, more)) => {
+                if !self.counted.after.contains_key(&call) {
+                    self.counted.count += more;
+                    self.counted.after.insert(call, self.counted.count);
+                    ctx.save(self.counted.clone());
+                    ctx.sync();
                 }
-                Input::Fired(call) => {
-                    ctx.send(COUNTER, Msg::Count(call, self.open_calls[&call]));
-                    ctx.arm(call, 5);
-                }
-                Input::Recv(from, Msg::Count(call, more)) => {
-                    if !self.counted.after.contains_key(&call) {
-                        self.counted.count += more;
-                        self.counted.after.insert(call, self.counted.count);
-                        ctx.save(self.counted.clone());
-                        ctx.sync();
-                    }
-                    ctx.send(from, Msg::Counted(call, self.counted.after[&call]));
-                }
-                Input::Recv(_, Msg::Counted(call, count)) => {
-                    if self.open_calls.remove(&call).is_some() {
-                        ctx.disarm(call);
-                        ctx.reply(call, count);
-                    }
-                }
-                Input::Cancel(call) => {
-                    self.open_calls.remove(&call);
+                ctx.send(from, Msg::Counted(call, self.counted.after[&call]));
+            }
+            Input::Recv(_, Msg::Counted(call, count)) => {
+                if self.open_calls.remove(&call).is_some() {
                     ctx.disarm(call);
+                    ctx.reply(call, count);
                 }
+            }
+            Input::Cancel(call) => {
+                self.open_calls.remove(&call);
+                ctx.disarm(call);
             }
         }
     }
+}
 
-    pub fn run() -> Result<(), String> {
-        let args = std::env::args().skip(1).collect::<Vec<_>>();
-        let [me, disk, ports @ ..] = args.as_slice() else {
-            return Err("usage: node ME DIRECTORY PORT...".to_owned());
-        };
-        let me = me.parse().map(NodeId).map_err(|e| format!("`{me}` is not a node number: {e}"))?;
-        let address = |port: &String| match port.parse() {
-            Ok(port) => Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port))),
-            Err(e) => Err(format!("`{port}` is not a port number: {e}")),
-        };
-        let peers = ports.iter().map(address).collect::<Result<Vec<_>, _>>()?;
-        let nodes = u32::try_from(peers.len()).map_err(|e| e.to_string())?;
-        let params = Params { nodes, clients: nodes, calls: 5, ..Params::default() };
-        let scenario = Scenario::<Counter>::only_simulated(())
-            .params(params)
-            .workload(|client| (client.node(), 1))
-            .deployable();
-        std::thread::spawn(|| {
-            let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
-            std::process::exit(0);
-        });
-        let place = Place { me, peers: &peers, disk: Path::new(disk), seed: 0 };
-        let print = |line: &str| {
-            let _ = writeln!(std::io::stdout(), "{line}");
-        };
-        serve(&scenario.instance(), place, print).map_err(|e| e.to_string())
+fn run() -> Result<(), String> {
+    let args = std::env::args().skip(1).collect::<Vec<_>>();
+    let [me, disk, ports @ ..] = args.as_slice() else {
+        return Err("usage: node ME DIRECTORY PORT...".to_owned());
+    };
+    let me = me.parse().map(NodeId).map_err(|e| format!("`{me}` is not a node number: {e}"))?;
+    let address = |port: &String| match port.parse() {
+        Ok(port) => Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port))),
+        Err(e) => Err(format!("`{port}` is not a port number: {e}")),
+    };
+    let peers = ports.iter().map(address).collect::<Result<Vec<_>, _>>()?;
+    let nodes = u32::try_from(peers.len()).map_err(|e| e.to_string())?;
+    let params = Params { nodes, clients: nodes, calls: 5, ..Params::default() };
+    let scenario = Scenario::<Counter>::only_simulated(())
+        .params(params)
+        .workload(|client| (client.node(), 1))
+        .deployable();
+    std::thread::spawn(|| {
+        let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+        std::process::exit(0);
+    });
+    let place = Place { me, peers: &peers, disk: Path::new(disk), seed: 0 };
+    let print = |line: &str| {
+        let _ = writeln!(std::io::stdout(), "{line}");
+    };
+    serve(&scenario.instance(), place, print).map_err(|e| e.to_string())
+}
+
+fn main() {
+    if let Err(reason) = run() {
+        eprintln!("node: {reason}");
+        std::process::exit(2);
     }
 }

@@ -330,6 +330,10 @@ impl Store {
 
 impl Client {
     fn step(&mut self, input: Input<LeaseLock>, ctx: &mut Context<LeaseLock>) {
+        // A deployed node may give a call the identifier of an old one, and so take its timer.
+        if let Call(call, _) = &input {
+            self.believed.remove(call);
+        }
         match input {
             Call(call, Op::Acquire) => {
                 // The client measures from here, and the server from its grant. So the client's

@@ -20,10 +20,12 @@
 //! saves, cancels.
 //!
 //! A timestamp consists of a sequence number and the writing process. The node's id would not break
-//! all ties: two processes may write through one node concurrently, and after a crash a new process
-//! continues at that node. It takes two reads to observe writes with equal timestamps, so only the
-//! large configuration can show them. The small configuration shows that two writers do choose the
-//! same sequence number.
+//! all ties, because two processes may write through one node concurrently. It takes two reads to
+//! observe writes with equal timestamps, so only the large configuration can show them. The small
+//! configuration shows that two writers do choose the same sequence number.
+//!
+//! A deployed node may use a process again after an unknown outcome: it persists its own record
+//! before it sends any, so its next write has a higher number. Writes fail after the number 2³² - 1.
 
 mod words;
 pub mod yardstick;
@@ -273,7 +275,8 @@ impl Abd {
     /// Records a write with the next timestamp.
     fn write(&mut self, call: CallId, data: Data, last: Stamp, ctx: &mut Context<Self>) {
         let ProcessId(writer) = call.process;
-        let stamp = Stamp { number: last.number + 1, writer: u32::from(writer) + 1 };
+        let Some(number) = last.number.checked_add(1) else { return ctx.fail(call) };
+        let stamp = Stamp { number, writer: u32::from(writer) + 1 };
         let stamped = Stamped { stamp, data };
         self.begin(call, Goal::Record { ret: Ret::Done, stamped }, ctx);
     }
@@ -421,5 +424,11 @@ fn single_writer() -> Scenario<Abd> {
         let stay = scenario.config.single_writer && scenario.params.calls == 1;
         if stay { scenario.alike(1..) } else { scenario }
     })
+    .when_deployed(|scenario| {
+        scenario
+            .needs("`resends = None`", |config, _| config.resends.is_none())
+            .needs("`single_writer = false`, since any node may write", |it, _| !it.single_writer)
+    })
+    .reuses_call_ids()
     .deployable()
 }

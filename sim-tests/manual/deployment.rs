@@ -1,7 +1,12 @@
-//! The examples of `docs/designs/run-on-sockets.md`, with tests of what that page says about them.
+//! The examples of `docs/designs/run-on-sockets.md` and `madsim.md`, with tests of what these pages
+//! say about them.
+
+use std::path::Path;
+use std::time::Duration;
 
 use seedbed::prelude::*;
 use seedbed::run::Runner;
+use seedbed::runtime::Deployment;
 use seedbed::scenario::AnyScenario;
 use seedbed::simulate::SimulateOptions;
 use serde::{Deserialize, Serialize};
@@ -53,6 +58,28 @@ fn scenario() -> Scenario<Token> {
         .workload(|_| (NodeId(0), ()))
         .always("one token", |system| system.nodes().filter(|node| node.0).count() <= 1)
         .deployable()
+}
+
+fn call_once(addresses: &[String], folder: &Path) -> std::io::Result<()> {
+    let deployment = Deployment::new(scenario(), addresses).unit(Duration::from_millis(5));
+    let node = deployment.start(NodeId(0), folder)?;
+    match node.call(()).wait() {
+        Outcome::Ok(()) => println!("the call has returned"),
+        Outcome::Failed => println!("the call has had no effect"),
+        Outcome::Unknown => println!("the call may have had an effect, or may still have one"),
+    }
+    node.stop()
+}
+
+#[test]
+fn a_deployed_node_sends_its_grant() {
+    let sockets = [(); 2].map(|()| std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+    let addresses = sockets.each_ref().map(|socket| socket.local_addr().unwrap().to_string());
+    let [own, peer] = sockets;
+    drop(own);
+    call_once(&addresses, tempfile::tempdir().unwrap().path()).unwrap();
+    peer.set_read_timeout(Some(Duration::from_mins(1))).unwrap();
+    assert_eq!(peer.recv_from(&mut [0; 64]).unwrap().1.to_string(), addresses[0]);
 }
 
 /// The number of failing seeds on madsim, or `None` if the scenario is refused.

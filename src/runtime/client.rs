@@ -9,11 +9,12 @@ use tokio::sync::Notify;
 use tokio::sync::mpsc::{self, UnboundedSender};
 
 use crate::protocol::{CallId, Chance, Chooser, NodeId, Outcome, ProcessId};
-use crate::world::{Caller, Instance, Op, Ret};
+use crate::world::{Caller, Op, Ret};
 
+use super::deployed::names::ProcessNames;
 use super::inbox::{Answer, Arrival, Request};
-use super::names::ProcessNames;
-use super::platform::time::sleep;
+use super::platform::sleep;
+use super::tables::{Held, Tables};
 use super::time::{UNIT, between};
 
 /// A node's port for client calls. It is closed while the node is down.
@@ -67,7 +68,7 @@ impl ClientPort {
 
     /// Makes a call as soon as the node is up, and waits for its end. If the node crashes before it
     /// accepts the call, the client tries again. If it crashes afterwards, the outcome is unknown.
-    pub(super) async fn call(&self, request: Request) -> Outcome<Ret> {
+    pub(super) async fn call(&self, request: Request) -> Outcome<Held<Ret>> {
         loop {
             let inbox = self.opened().await;
             let (answers, mut answer) = mpsc::unbounded_channel();
@@ -96,7 +97,7 @@ impl ClientPort {
 }
 
 /// Called with the outcome of each call.
-pub(super) type OnOutcome = Arc<dyn Fn(CallId, Outcome<Ret>) + Send + Sync>;
+pub(super) type OnOutcome = Arc<dyn Fn(CallId, &Outcome<Held<Ret>>) + Send + Sync>;
 
 /// The random numbers of a client in a test. A client without them makes its calls at once, and its
 /// workload takes the first value of each choice.
@@ -105,55 +106,57 @@ pub(super) struct Randomness {
     pub(super) choices: ChaCha8Rng,
 }
 
-/// Runs one of the scenario's clients. Returns `None` when the client is done, or the next node if
-/// there is no port to it here.
-pub(super) async fn run(
-    instance: Arc<Instance>,
-    client: u16,
-    ports: Vec<Option<Arc<ClientPort>>>,
-    on_outcome: OnOutcome,
-    randomness: Option<Randomness>,
-) -> Option<NodeId> {
-    let done = run_named(instance, client, ports, on_outcome, (None, randomness)).await;
-    done.expect("no names are kept")
+/// One of the scenario's clients.
+pub(super) struct Client {
+    pub(super) id: u16,
+    /// The number of clients of the whole world.
+    pub(super) clients: u16,
+    pub(super) tables: Arc<Tables>,
+    /// The port of each node that the client can reach.
+    pub(super) ports: Vec<Option<Arc<ClientPort>>>,
+    pub(super) on_outcome: OnOutcome,
+    /// Where the client's names are kept, if it may be restarted.
+    pub(super) names: Option<Arc<ProcessNames>>,
+    pub(super) randomness: Option<Randomness>,
 }
 
-/// Runs a client whose names are kept, if it has such names. After an unknown outcome, the client
-/// continues as a new process.
-///
-/// # Errors
-/// If a name can't be kept.
-pub(super) async fn run_named(
-    instance: Arc<Instance>,
-    client: u16,
-    ports: Vec<Option<Arc<ClientPort>>>,
-    on_outcome: OnOutcome,
-    (names, randomness): (Option<Arc<ProcessNames>>, Option<Randomness>),
-) -> io::Result<Option<NodeId>> {
-    let clients = u16::try_from(instance.settings().clients).expect("parameters are validated");
-    let mut process = names.as_ref().map_or(ProcessId(client), |names| names.first(client));
-    let mut last: Option<(Op, Outcome<Ret>)> = None;
-    let (mut think_times, choices) = randomness.map(|it| (it.think_times, it.choices)).unzip();
-    let chooser = choices.map(|rng| Chooser::new(Chance::Drawn(Box::new(rng))));
-    let mut chooser = chooser.unwrap_or_default();
-    for number in 0.. {
-        if let Some(rng) = &mut think_times {
-            sleep(between(rng, Duration::ZERO, UNIT * 4)).await;
+impl Client {
+    /// Makes the calls of the workload. After an unknown outcome, the client continues as a new
+    /// process. Returns `None` when the client is done, or the next node if it has no port to that.
+    ///
+    /// # Errors
+    /// If a name can't be kept.
+    pub(super) async fn run(self) -> io::Result<Option<NodeId>> {
+        let Client { id: client, clients, tables, ports, on_outcome, names, randomness } = self;
+        let mut process = names.as_ref().map_or(ProcessId(client), |names| names.first(client));
+        let mut previous: Option<(Held<Op>, Outcome<Held<Ret>>)> = None;
+        let (mut think_times, choices) = randomness.map(|it| (it.think_times, it.choices)).unzip();
+        let chooser = choices.map(|rng| Chooser::new(Chance::Drawn(Box::new(rng))));
+        let mut chooser = chooser.unwrap_or_default();
+        for number in 0.. {
+            if let Some(rng) = &mut think_times {
+                sleep(between(rng, Duration::ZERO, UNIT * 4)).await;
+            }
+            let model = tables.current();
+            let last = previous.take().map(|(op, outcome)| {
+                (op.number_in(&model), outcome.map(|ret| ret.number_in(&model)))
+            });
+            let caller = Caller { client, process, number, last };
+            let Some((node, op)) = model.choose_call(&caller, &mut chooser) else { break };
+            let Some(port) = &ports[node.index()] else { return Ok(Some(node)) };
+            if let Some(names) = &names {
+                names.begin(process).await?;
+            }
+            let call = CallId { process, number };
+            let op = Held { model, value: op };
+            let drawn = std::mem::take(&mut chooser.choices);
+            let outcome = port.call(Request { call, generation: 0, op: op.clone(), drawn }).await;
+            on_outcome(call, &outcome);
+            if matches!(outcome, Outcome::Unknown) {
+                process.0 += clients;
+            }
+            previous = Some((op, outcome));
         }
-        let caller = Caller { client, process, number, last };
-        let Some((node, op)) = instance.machine.choose_call(&caller, &mut chooser) else { break };
-        let Some(port) = &ports[node.index()] else { return Ok(Some(node)) };
-        if let Some(names) = &names {
-            names.begin(process).await?;
-        }
-        let call = CallId { process, number };
-        let drawn = std::mem::take(&mut chooser.choices);
-        let outcome = port.call(Request { call, op, drawn }).await;
-        on_outcome(call, outcome);
-        if outcome == Outcome::Unknown {
-            process.0 += clients;
-        }
-        last = Some((op, outcome));
+        Ok(None)
     }
-    Ok(None)
 }

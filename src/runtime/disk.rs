@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use crate::world::{self, Digest, Model, Sort};
 
-use super::platform::{self, File, fs};
+use super::platform::{self, File};
 use super::wire::{decode, encode};
 
 /// What a file of this format begins with. The first format has the record's number there, which is
@@ -53,7 +53,7 @@ impl Disk {
         let files = files(dir, name);
         let (mut last, mut files_found): (Option<(usize, Saved)>, _) = (None, 0);
         for (n, file) in files.iter().enumerate() {
-            let bytes = match fs::read(file).await {
+            let bytes = match platform::read(file).await {
                 Ok(bytes) => bytes,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                 Err(error) => return Err(refused(file, &error)),
@@ -71,10 +71,15 @@ impl Disk {
             // Syncs the last save: the crash may have come before its sync, and the next save
             // overwrites the other file.
             (disk.next, disk.number) = (*n, saved.number);
-            disk.written = Some(platform::open_to_sync(&saved.file).await?);
+            disk.written = Some(File::open(&saved.file).await?);
             disk.sync().await?;
         }
         Ok((disk, last.map(|(_, saved)| saved)))
+    }
+
+    /// Whether a disk has ever been saved.
+    pub(super) fn exists(dir: &Path, name: &str) -> bool {
+        files(dir, name)[0].exists()
     }
 
     /// Loses the last save, as a power failure does that comes before its sync. The other file has
@@ -82,11 +87,11 @@ impl Disk {
     pub(super) async fn lose_last_save(dir: &Path, name: &str) -> io::Result<()> {
         let mut saves = Vec::new();
         for file in files(dir, name) {
-            let bytes = fs::read(&file).await.unwrap_or_default();
+            let bytes = platform::read(&file).await.unwrap_or_default();
             saves.extend(Saved::read(&file, &bytes)?);
         }
         match saves.into_iter().max_by_key(|saved| saved.number) {
-            Some(last) => File::create(last.file).await.map(drop),
+            Some(last) => File::write(&last.file, Vec::new()).await.map(drop),
             None => Ok(()),
         }
     }
@@ -97,16 +102,15 @@ impl Disk {
         self.number += 1;
         let digest = digest(self.number, Some(types), bytes);
         let record = encode(&(self.number, digest, types, bytes));
-        let mut file = File::create(&self.files[self.next]).await?;
-        platform::write(&mut file, &[&FORMAT[..], &record[..]].concat()).await?;
-        self.written = Some(file);
+        let bytes = [&FORMAT[..], &record[..]].concat();
+        self.written = Some(File::write(&self.files[self.next], bytes).await?);
         Ok(())
     }
 
     /// Makes the last save durable.
     pub(super) async fn sync(&mut self) -> io::Result<()> {
         let Some(file) = self.written.take() else { return Ok(()) };
-        file.sync_all().await?;
+        file.sync().await?;
         if !std::mem::replace(&mut self.listed[self.next], true) {
             platform::sync_folder(&self.dir).await?;
         }
@@ -201,8 +205,7 @@ fn difference(then: &str, now: &str) -> String {
     }
 }
 
-// On madsim, the tests of the runtime cover the disk.
-#[cfg(all(test, not(madsim)))]
+#[cfg(test)]
 mod tests {
     use super::*;
 
@@ -214,7 +217,8 @@ mod tests {
             for boot in 0..3_u8 {
                 let (mut disk, saved) = Disk::open(folder.path(), "n0").await.unwrap();
                 assert_eq!(saved.map(|saved| saved.bytes[0]), boot.checked_sub(1));
-                disk.save("", &[boot]).await.unwrap();
+                // Each file becomes shorter than it was.
+                disk.save("", &vec![boot; 9000 >> boot]).await.unwrap();
                 disk.sync().await.unwrap();
             }
         });

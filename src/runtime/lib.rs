@@ -5,36 +5,33 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 
-// On real sockets nothing uses the supervisor's part.
-#[cfg_attr(not(madsim), allow(dead_code))]
+// A node, which is the same on madsim and on a real machine.
+#[cfg_attr(not(madsim), allow(dead_code, reason = "only tests on madsim use some parts"))]
 mod client;
 mod disk;
-// On madsim, files are simulated, and only the tests use real ones.
-#[cfg(any(test, not(madsim)))]
-mod files;
-#[cfg_attr(not(madsim), allow(dead_code))]
+#[cfg_attr(not(madsim), allow(dead_code, reason = "only tests on madsim use some parts"))]
 mod inbox;
-#[cfg_attr(not(madsim), allow(dead_code))]
-mod link_faults;
-#[cfg_attr(not(madsim), allow(dead_code))]
-mod log;
-// On madsim the world has a single life.
-#[cfg_attr(madsim, allow(dead_code))]
-mod names;
-#[cfg_attr(not(madsim), allow(dead_code))]
 mod node;
+mod observer;
+mod peers;
 mod platform;
 mod socket;
+mod tables;
 mod time;
-#[cfg_attr(not(madsim), allow(dead_code))]
-mod timeline;
+mod timers;
 mod transport;
 mod wire;
 
-#[cfg(not(madsim))]
-mod boots;
+#[doc(hidden)]
+pub mod deployed;
+
+// A cluster of such nodes on madsim.
 #[cfg(madsim)]
 mod hosted;
+#[cfg(madsim)]
+mod link_faults;
+#[cfg(madsim)]
+mod log;
 #[cfg(madsim)]
 mod madsim;
 #[cfg(madsim)]
@@ -43,17 +40,14 @@ mod network;
 mod recording;
 #[cfg(madsim)]
 mod released;
-#[cfg(not(madsim))]
-mod sockets;
-#[cfg(not(madsim))]
-mod tcp;
+#[cfg(madsim)]
+mod timeline;
 #[cfg(madsim)]
 mod visible_budgets;
 
-#[cfg(madsim)]
-use seedbed_engine::process;
-use seedbed_engine::{protocol, simulate, world};
+use seedbed_engine::{process, protocol, simulate, world};
 
+pub use self::deployed::serve::{Place, serve};
 #[cfg(madsim)]
 pub use self::hosted::hosted;
 #[cfg(madsim)]
@@ -65,8 +59,6 @@ pub(crate) use self::madsim::{ClusterRun, run_cluster};
 pub use self::recording::{RecordedRun, record};
 #[cfg(madsim)]
 pub use self::released::{RuntimeRun, host};
-#[cfg(not(madsim))]
-pub use self::sockets::{Place, serve};
 
 #[cfg(all(test, madsim))]
 mod tests;

@@ -9,6 +9,9 @@ use crate::simulate::faults::chance;
 use crate::world::{Budget, Instance, Links, Msg};
 
 use super::log::Log;
+use super::node::Copies;
+use super::observer::Observer;
+use super::platform::lock;
 
 /// A message, after its sender and its receiver.
 type Sent = (NodeId, NodeId, Msg);
@@ -38,24 +41,22 @@ impl Rates {
     }
 }
 
-/// The faults of FIFO links. They happen at the sender and not in the network, because the model
-/// loses or duplicates only the newest of equal messages, and only the sender knows which that is.
-/// The numbers of a link's messages then have no gaps either.
-pub(super) struct FifoFaults {
+/// The faults of a scenario's FIFO links, if it has such links that are no connections.
+///
+/// These faults happen at the sender and not in the network, because the model loses or duplicates
+/// only the newest of equal messages, and only the sender knows which that is. The numbers of a
+/// link's messages then have no gaps either.
+pub(super) fn fifo_faults(
+    instance: Arc<Instance>,
+    log: Arc<Log>,
     rates: Rates,
-    rng: Mutex<ChaCha8Rng>,
-}
-
-impl FifoFaults {
-    /// The faults of a scenario, if it has FIFO links that are no connections.
-    pub fn of(instance: &Instance, rates: Rates, rng: ChaCha8Rng) -> Option<Arc<FifoFaults>> {
-        let applies = instance.settings().links == Links::Fifo && !instance.has_connections();
-        applies.then(|| Arc::new(FifoFaults { rates, rng: Mutex::new(rng) }))
+    rng: ChaCha8Rng,
+) -> Option<Copies> {
+    if instance.settings().links != Links::Fifo || instance.has_connections() {
+        return None;
     }
-
-    /// See [`Rates::copies`].
-    pub fn copies(&self, instance: &Instance, log: &Log, sent: Sent) -> u32 {
-        let rng = &mut self.rng.lock().expect("nobody panics while holding the lock");
-        self.rates.copies(instance, log, sent, rng)
-    }
+    let rng = Mutex::new(rng);
+    Some(Arc::new(move |from, to, msg| {
+        rates.copies(&instance, &log, (from, to, msg), &mut lock(&rng))
+    }))
 }

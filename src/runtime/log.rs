@@ -1,7 +1,8 @@
-//! The runtime's log: the actions of its nodes, as actions of the world.
+//! The log of a run on madsim: the actions of its nodes, as actions of the world.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Instant;
 
 use tokio::sync::Notify;
 use tokio::sync::mpsc::UnboundedSender;
@@ -15,7 +16,7 @@ use crate::world::{
     resets_at_crash, resets_of_closes,
 };
 
-use super::platform::time::Instant;
+use super::observer::Observer;
 use super::timeline::{Event, InterruptedStep, TimedEvent};
 
 /// Called with each action when it begins.
@@ -38,7 +39,7 @@ pub(super) struct Log {
 
 struct Entries {
     actions: Vec<Transition>,
-    /// The events so far, if the nodes run on madsim.
+    /// The events so far.
     timeline: Vec<TimedEvent>,
     /// The choices of the start: the clocks' skews, and then those of each node's first boot.
     start: Vec<Vec<u32>>,
@@ -79,8 +80,7 @@ struct Progress {
     step: Option<Step>,
     /// The effects of the node's last step that a crash could tear, if the node has connections.
     effects: Vec<StepEffect>,
-    /// The messages that the node's machine has, but that the node has not handled yet. Only the
-    /// network on madsim tells of them.
+    /// The messages that the node's machine has, but that the node has not handled yet.
     waiting: Vec<(NodeId, Msg)>,
     /// The node's saves, as the world sees them.
     page_cache: PageCache,
@@ -147,9 +147,7 @@ impl Step {
 impl Entries {
     /// Records that an event happens now.
     fn note(&mut self, event: Event) {
-        if cfg!(madsim) {
-            self.timeline.push(TimedEvent { at: Instant::now(), event });
-        }
+        self.timeline.push(TimedEvent { at: Instant::now(), event });
     }
 
     /// Records that a node has taken a message from its inbox.
@@ -204,102 +202,6 @@ impl Log {
         }
     }
 
-    /// The number of a node's boots.
-    pub(super) fn boots(&self, node: NodeId) -> u32 {
-        self.entries().nodes[node.index()].boots
-    }
-
-    /// Records that a node's machine takes datagrams. Returns whether the last crash has lost what
-    /// was not synced.
-    pub(super) fn listens(&self, node: NodeId) -> bool {
-        let progress = &mut self.entries().nodes[node.index()];
-        progress.listens = true;
-        self.changed.notify_waiters();
-        std::mem::take(&mut progress.loses_saves)
-    }
-
-    /// The time on a node's clock at its next boot. For a new node no time has passed.
-    pub(super) fn clock_at_boot(&self, node: NodeId, elapsed: u32) -> u32 {
-        if self.boots(node) == 0 { 0 } else { elapsed }
-    }
-
-    /// The time on a node's clock, given the time units that have elapsed since the start.
-    pub(super) fn shown(&self, node: NodeId, units: u32) -> u32 {
-        units.saturating_add_signed(self.entries().nodes[node.index()].jumped)
-    }
-
-    /// Logs that a node starts, for the first time or again.
-    pub(super) fn boot(&self, node: NodeId, clock: Option<u32>, out: &StepContext) {
-        let mut entries = self.entries();
-        let progress = &mut entries.nodes[node.index()];
-        progress.boots += 1;
-        progress.up = true;
-        progress.synced_at_boot = progress.page_cache.latest;
-        let again = progress.boots > 1;
-        if !again && 1 + node.index() < entries.start.len() {
-            entries.start[1 + node.index()] = taken(&out.chooser.choices);
-            entries.nodes[node.index()].step = Some(Step::new(0, out));
-            return;
-        }
-        let kind = if again { TransitionKind::Restart(node) } else { TransitionKind::Join(node) };
-        drop(entries);
-        self.begin(node, kind, clock, out);
-    }
-
-    /// Logs that a step begins. If its `clock` matters and has moved since the last time, a clock
-    /// jump comes first: time does not pass otherwise in the asynchronous world.
-    pub(super) fn begin(
-        &self,
-        node: NodeId,
-        kind: TransitionKind,
-        clock: Option<u32>,
-        out: &StepContext,
-    ) {
-        let mut entries = self.entries();
-        let passed = clock.map_or(0, |clock| clock - entries.nodes[node.index()].clock);
-        if passed > 0 {
-            entries.nodes[node.index()].clock += passed;
-            entries.furthest_jump = entries.furthest_jump.max(passed);
-            let jump = TransitionKind::Jump(node, passed.cast_signed());
-            self.push_without_event(&mut entries, jump.into());
-        }
-        if let TransitionKind::Deliver(from, to, msg) = kind {
-            entries.take_message(from, to, msg);
-            entries.deliveries += 1;
-        }
-        entries.spent.cancels += u32::from(matches!(kind, TransitionKind::Cancel(_)));
-        entries.spent.rare_timers += u32::from(matches!(kind, TransitionKind::FireRare(..)));
-        entries.steps += 1;
-        let step = Step::new(entries.actions.len(), out);
-        let tears_after = self.tears_after(&mut entries, node, step.effects);
-        entries.nodes[node.index()].step = Some(Step { tears_after, ..step });
-        if self.machine.layers().connections.is_some() {
-            entries.nodes[node.index()].effects.clone_from(&out.effects);
-        }
-        self.push(&mut entries, out.transition(kind, None));
-    }
-
-    /// Records that a node has dropped a packet for which it has no socket. That is no action.
-    pub(super) fn discarded(&self, from: NodeId, to: NodeId, msg: Msg) {
-        self.entries().take_message(from, to, msg);
-    }
-
-    /// Whether a node's next boot learns of a power loss.
-    pub(super) fn lost_power(&self, node: NodeId) -> bool {
-        self.entries().nodes[node.index()].lost_power
-    }
-
-    /// The named faults that happen at their next opportunities.
-    pub(super) fn due_faults(&self) -> Vec<FaultId> {
-        self.entries().due_faults.clone()
-    }
-
-    /// Lets a named fault happen, if it is due.
-    pub(super) fn take_due_fault(&self, fault: FaultId) -> bool {
-        let due = &mut self.entries().due_faults;
-        due.iter().position(|other| *other == fault).map(|place| due.remove(place)).is_some()
-    }
-
     /// The number of effects after which a planned crash comes in the step that begins now.
     fn tears_after(&self, entries: &mut Entries, node: NodeId, effects: usize) -> Option<usize> {
         let steps = entries.steps;
@@ -308,92 +210,6 @@ impl Log {
         }
         let (_, chosen) = entries.tears.pop_if(|(first, _)| *first <= steps)?;
         usize::try_from(chosen % effects as u64).ok()
-    }
-
-    /// Records that the next effect of a node's step has happened.
-    pub(super) fn performed(&self, node: NodeId) {
-        let step = &mut self.entries().nodes[node.index()].step;
-        step.as_mut().expect("effects belong to a step").performed += 1;
-    }
-
-    /// Records that all effects of a node's step have happened.
-    pub(super) fn finished(&self, node: NodeId) {
-        self.entries().nodes[node.index()].step = None;
-    }
-
-    /// Whether the next effect of a node's step must not happen, because the node crashes or exits.
-    pub(super) fn stops_here(&self, node: NodeId) -> bool {
-        let step = self.entries().nodes[node.index()].step;
-        step.is_some_and(|step| step.stops_after() == Some(step.performed))
-    }
-
-    /// Whether a node is performing its part of the start of the world.
-    pub(super) fn is_in_first_boot(&self, node: NodeId) -> bool {
-        self.entries().nodes[node.index()].step.is_some_and(|step| step.place == 0)
-    }
-
-    /// Records that a node has saved its simulated files.
-    pub(super) fn saved_files(&self, node: NodeId, disk: Disk) {
-        self.entries().nodes[node.index()].has_unsynced_files =
-            self.machine.has_unsynced_files(disk);
-    }
-
-    /// Records that a node has saved something without syncing it.
-    pub(super) fn saved(&self, node: NodeId, disk: Disk) {
-        let progress = &mut self.entries().nodes[node.index()];
-        progress.page_cache.save(disk);
-        progress.unsynced = true;
-    }
-
-    /// Records that a node has synced its saves.
-    pub(super) fn synced(&self, node: NodeId) {
-        let progress = &mut self.entries().nodes[node.index()];
-        progress.page_cache.sync();
-        progress.synced_at_boot = None;
-        progress.unsynced = false;
-    }
-
-    /// Records when a timer is due, or that it is no longer armed.
-    pub(super) fn set_timer(&self, node: NodeId, timer: Timer, due: Option<Instant>) {
-        let timers = &mut self.entries().nodes[node.index()].timers;
-        match due {
-            Some(due) => drop(timers.insert(timer, due)),
-            None => drop(timers.remove(&timer)),
-        }
-    }
-
-    /// Whether a fault of this kind may still happen within the scenario's budgets.
-    pub(super) fn allows(&self, fault: Budget, budgets: &Budgets) -> bool {
-        let mut entries = self.entries();
-        let spent = *entries.spent.of(fault);
-        let is_released = entries.releases.allow(fault, spent, entries.actions.len() as u64);
-        !entries.calm && spent < budgets.get(fault) && is_released
-    }
-
-    /// Records that a node has sent a message.
-    pub(super) fn sent(&self, from: NodeId, to: NodeId) {
-        *self.entries().sent.entry((from, to)).or_default() += 1;
-    }
-
-    /// The number of the next message to send on a link.
-    pub(super) fn next_sent(&self, from: NodeId, to: NodeId) -> u64 {
-        self.entries().sent.get(&(from, to)).copied().unwrap_or(0)
-    }
-
-    /// The number of the next message that may arrive on a FIFO link.
-    pub(super) fn next_arrival(&self, from: NodeId, to: NodeId) -> u64 {
-        self.entries().arrived.get(&(from, to)).copied().unwrap_or(0)
-    }
-
-    /// Records that a node's machine has got a message, which waits there. If the machine is down,
-    /// the message is lost.
-    pub(super) fn arrived(&self, from: NodeId, to: NodeId, msg: Msg) {
-        let mut entries = self.entries();
-        if entries.nodes[to.index()].listens {
-            entries.nodes[to.index()].waiting.push((from, msg));
-        } else {
-            self.push_lost_arrival(&mut entries, from, to, msg);
-        }
     }
 
     fn push_lost_arrival(&self, entries: &mut Entries, from: NodeId, to: NodeId, msg: Msg) {
@@ -423,6 +239,158 @@ impl Log {
 
     fn entries(&self) -> MutexGuard<'_, Entries> {
         self.entries.lock().expect("nobody panics while holding the lock")
+    }
+}
+
+impl Observer for Log {
+    fn boots(&self, node: NodeId) -> u32 {
+        self.entries().nodes[node.index()].boots
+    }
+
+    fn listens(&self, node: NodeId) -> bool {
+        let progress = &mut self.entries().nodes[node.index()];
+        progress.listens = true;
+        self.changed.notify_waiters();
+        std::mem::take(&mut progress.loses_saves)
+    }
+
+    fn clock_at_boot(&self, node: NodeId, elapsed: u32) -> u32 {
+        if self.boots(node) == 0 { 0 } else { elapsed }
+    }
+
+    fn shown(&self, node: NodeId, units: u32) -> u32 {
+        units.saturating_add_signed(self.entries().nodes[node.index()].jumped)
+    }
+
+    fn boot(&self, node: NodeId, clock: Option<u32>, out: &StepContext) {
+        let mut entries = self.entries();
+        let progress = &mut entries.nodes[node.index()];
+        progress.boots += 1;
+        progress.up = true;
+        progress.synced_at_boot = progress.page_cache.latest;
+        let again = progress.boots > 1;
+        if !again && 1 + node.index() < entries.start.len() {
+            entries.start[1 + node.index()] = taken(&out.chooser.choices);
+            entries.nodes[node.index()].step = Some(Step::new(0, out));
+            return;
+        }
+        let kind = if again { TransitionKind::Restart(node) } else { TransitionKind::Join(node) };
+        drop(entries);
+        self.begin(node, kind, clock, out);
+    }
+
+    fn begin(&self, node: NodeId, kind: TransitionKind, clock: Option<u32>, out: &StepContext) {
+        let mut entries = self.entries();
+        let passed = clock.map_or(0, |clock| clock - entries.nodes[node.index()].clock);
+        if passed > 0 {
+            entries.nodes[node.index()].clock += passed;
+            entries.furthest_jump = entries.furthest_jump.max(passed);
+            let jump = TransitionKind::Jump(node, passed.cast_signed());
+            self.push_without_event(&mut entries, jump.into());
+        }
+        if let TransitionKind::Deliver(from, to, msg) = kind {
+            entries.take_message(from, to, msg);
+            entries.deliveries += 1;
+        }
+        entries.spent.cancels += u32::from(matches!(kind, TransitionKind::Cancel(_)));
+        entries.spent.rare_timers += u32::from(matches!(kind, TransitionKind::FireRare(..)));
+        entries.steps += 1;
+        let step = Step::new(entries.actions.len(), out);
+        let tears_after = self.tears_after(&mut entries, node, step.effects);
+        entries.nodes[node.index()].step = Some(Step { tears_after, ..step });
+        if self.machine.layers().connections.is_some() {
+            entries.nodes[node.index()].effects.clone_from(&out.effects);
+        }
+        self.push(&mut entries, out.transition(kind, None));
+    }
+
+    fn discarded(&self, from: NodeId, to: NodeId, msg: Msg) {
+        self.entries().take_message(from, to, msg);
+    }
+
+    fn lost_power(&self, node: NodeId) -> bool {
+        self.entries().nodes[node.index()].lost_power
+    }
+
+    fn due_faults(&self) -> Vec<FaultId> {
+        self.entries().due_faults.clone()
+    }
+
+    fn take_due_fault(&self, fault: FaultId) -> bool {
+        let due = &mut self.entries().due_faults;
+        due.iter().position(|other| *other == fault).map(|place| due.remove(place)).is_some()
+    }
+
+    fn performed(&self, node: NodeId) {
+        let step = &mut self.entries().nodes[node.index()].step;
+        step.as_mut().expect("effects belong to a step").performed += 1;
+    }
+
+    fn finished(&self, node: NodeId) {
+        self.entries().nodes[node.index()].step = None;
+    }
+
+    fn stops_here(&self, node: NodeId) -> bool {
+        let step = self.entries().nodes[node.index()].step;
+        step.is_some_and(|step| step.stops_after() == Some(step.performed))
+    }
+
+    fn is_in_first_boot(&self, node: NodeId) -> bool {
+        self.entries().nodes[node.index()].step.is_some_and(|step| step.place == 0)
+    }
+
+    fn saved_files(&self, node: NodeId, disk: Disk) {
+        self.entries().nodes[node.index()].has_unsynced_files =
+            self.machine.has_unsynced_files(disk);
+    }
+
+    fn saved(&self, node: NodeId, disk: Disk) {
+        let progress = &mut self.entries().nodes[node.index()];
+        progress.page_cache.save(disk);
+        progress.unsynced = true;
+    }
+
+    fn synced(&self, node: NodeId) {
+        let progress = &mut self.entries().nodes[node.index()];
+        progress.page_cache.sync();
+        progress.synced_at_boot = None;
+        progress.unsynced = false;
+    }
+
+    fn set_timer(&self, node: NodeId, timer: Timer, due: Option<Instant>) {
+        let timers = &mut self.entries().nodes[node.index()].timers;
+        match due {
+            Some(due) => drop(timers.insert(timer, due)),
+            None => drop(timers.remove(&timer)),
+        }
+    }
+
+    fn allows(&self, fault: Budget, budgets: &Budgets) -> bool {
+        let mut entries = self.entries();
+        let spent = *entries.spent.of(fault);
+        let is_released = entries.releases.allow(fault, spent, entries.actions.len() as u64);
+        !entries.calm && spent < budgets.get(fault) && is_released
+    }
+
+    fn sent(&self, from: NodeId, to: NodeId) {
+        *self.entries().sent.entry((from, to)).or_default() += 1;
+    }
+
+    fn next_sent(&self, from: NodeId, to: NodeId) -> u64 {
+        self.entries().sent.get(&(from, to)).copied().unwrap_or(0)
+    }
+
+    fn next_arrival(&self, from: NodeId, to: NodeId) -> u64 {
+        self.entries().arrived.get(&(from, to)).copied().unwrap_or(0)
+    }
+
+    fn arrived(&self, from: NodeId, to: NodeId, msg: Msg) {
+        let mut entries = self.entries();
+        if entries.nodes[to.index()].listens {
+            entries.nodes[to.index()].waiting.push((from, msg));
+        } else {
+            self.push_lost_arrival(&mut entries, from, to, msg);
+        }
     }
 }
 

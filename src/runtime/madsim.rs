@@ -12,11 +12,12 @@ use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::task::{self, JoinHandle};
 use madsim::time::{Duration, Instant, sleep, timeout};
 use rand_chacha::ChaCha8Rng;
+use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use crate::process;
 use crate::protocol::named_fault::FaultId;
-use crate::protocol::{CallId, Circumstances, NodeId};
+use crate::protocol::{CallId, NodeId};
 use crate::simulate::faults::{
     Plan, Planned, below, chance, down_ticks, jump, partition_ticks, patience_ticks, pause_ticks,
     pick, victim,
@@ -31,14 +32,18 @@ use crate::world::{
     Budgets, Instance, Interval, Prospect, Settings, Timer, Transition, TransitionKind, World,
 };
 
-use super::client::{self, ClientPort, Randomness};
-use super::inbox::Arrival;
-use super::link_faults::{FifoFaults, Rates};
+use super::client::{Client, ClientPort, Randomness};
+use super::inbox::{Arrival, Inbox};
+use super::link_faults::{Rates, fifo_faults};
 use super::log::Log;
 use super::network::{self, Network};
-use super::node::{self, NodeContext};
-use super::time::{UNIT, duration};
+use super::node::{self, Copies, NodeContext};
+use super::observer::Observer;
+use super::peers::Peers;
+use super::tables::Tables;
+use super::time::{Clock, UNIT, duration};
 use super::timeline::TimedEvent;
+use super::transport::Transport;
 
 /// The random streams of the supervisor: above those of all nodes.
 const FAULTS: u64 = 1 << 60;
@@ -141,13 +146,22 @@ pub(crate) fn run_cluster(instance: &Arc<Instance>, seed: u64) -> ClusterRun {
     thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
+/// Runs a node on its machine, until that is killed.
+async fn run_node(context: NodeContext, peers: Arc<Peers>) -> std::io::Result<()> {
+    let tables = Tables::new(Arc::clone(&context.instance.machine));
+    // The log knows of each message that a machine has, so none may wait in its socket.
+    let (inbox, arrivals) = Inbox::new(tables, Semaphore::MAX_PERMITS, Arc::new(|_| {}));
+    let transport = Transport::datagrams(peers, Arc::clone(&inbox)).await?;
+    node::run(context, transport, inbox, arrivals).await
+}
+
 /// All machines and their supervisor.
 struct Cluster {
     instance: Arc<Instance>,
     seed: u64,
     handle: Handle,
     network: Arc<Network>,
-    fifo_faults: Option<Arc<FifoFaults>>,
+    fifo_faults: Option<Copies>,
     router: NodeHandle,
     born: Instant,
     skews: Vec<u32>,
@@ -192,7 +206,12 @@ impl Cluster {
         let network = router.spawn(Network::start(world, shared, rates, stream(seed, NETWORK)));
         Cluster {
             network: network.await.expect("it is not cancelled").expect("a machine has a network"),
-            fifo_faults: FifoFaults::of(&instance, rates, stream(seed, FIFO_LINKS)),
+            fifo_faults: fifo_faults(
+                Arc::clone(&instance),
+                Arc::clone(&log),
+                rates,
+                stream(seed, FIFO_LINKS),
+            ),
             router,
             log,
             actions,
@@ -339,38 +358,37 @@ impl Cluster {
         let timers = self.log.timers().into_iter().map(|(timer, due)| (timer, ticks(due)));
         End {
             instance: Arc::clone(&self.instance),
-            units: node::elapsed(&self.instance, self.born),
+            units: self.clock().now(),
             clocks: self.log.clocks(),
             timers: timers.collect(),
             prospect,
         }
     }
 
+    fn clock(&self) -> Clock {
+        Clock::of(&self.instance, self.born, UNIT)
+    }
+
     /// Builds a node's machine, which boots at once.
     fn build(&mut self, node: NodeId) {
-        let peers = network::peers_of(self.instance.nodes(), node);
-        let (instance, log) = (Arc::clone(&self.instance), Arc::clone(&self.log));
-        let port = Arc::clone(&self.ports[node.index()]);
-        let skew = self.skews.get(node.index()).copied().unwrap_or(0);
-        let (seed, born, timers) = (self.seed, self.born, Some(self.timers));
-        let fifo_faults = self.fifo_faults.clone();
+        let peers = Peers::fixed(node, &network::peers_of(self.instance.nodes(), node));
+        let context = NodeContext {
+            instance: Arc::clone(&self.instance),
+            me: node,
+            dir: PathBuf::from("/"),
+            seed: self.seed,
+            clock: self.clock(),
+            skew: self.skews.get(node.index()).copied().unwrap_or(0),
+            syncs_each_save: self.instance.settings().faults.lost_saves == 0,
+            timers: Some(self.timers),
+            fifo_faults: self.fifo_faults.clone(),
+            log: Arc::clone(&self.log) as _,
+            port: Arc::clone(&self.ports[node.index()]),
+            deployment: None,
+        };
         let boot = move || {
-            let context = NodeContext {
-                instance: Arc::clone(&instance),
-                me: node,
-                peers: peers.clone(),
-                dir: PathBuf::from("/"),
-                seed,
-                born,
-                skew,
-                timers,
-                fifo_faults: fifo_faults.clone(),
-                log: Arc::clone(&log),
-                port: Arc::clone(&port),
-                tell: Arc::new(|_| {}),
-                deployment: Circumstances::default(),
-            };
-            async move { node::run(context).await.expect("a machine has a network and a disk") }
+            let node = run_node(context.clone(), Arc::clone(&peers));
+            async move { node.await.expect("a machine has a network and a disk") }
         };
         let ip = network::machine(node).ip();
         let machine = self.handle.create_node().name(node.to_string()).ip(ip);
@@ -382,12 +400,20 @@ impl Cluster {
             u16::try_from(self.instance.settings().clients).expect("parameters are validated");
         let ports = self.ports.iter().cloned().map(Some).collect::<Vec<_>>();
         let run = |client: u16| {
-            let (instance, ports) = (Arc::clone(&self.instance), ports.clone());
             let randomness = Randomness {
                 think_times: stream(self.seed, CLIENTS + u64::from(client)),
                 choices: stream(self.seed, WORKLOADS + u64::from(client)),
             };
-            client::run(instance, client, ports, Arc::new(|_, _| {}), Some(randomness))
+            let client = Client {
+                id: client,
+                clients,
+                tables: Tables::new(Arc::clone(&self.instance.machine)),
+                ports: ports.clone(),
+                on_outcome: Arc::new(|_, _| {}),
+                names: None,
+                randomness: Some(randomness),
+            };
+            async move { client.run().await.expect("no names are kept") }
         };
         (0..clients).map(|client| task::spawn(run(client))).collect()
     }

@@ -13,6 +13,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use madsim::task;
+use madsim::time::{Instant, sleep_until, timeout};
 use rand_chacha::ChaCha8Rng;
 use tokio::sync::Notify;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
@@ -23,9 +25,9 @@ use crate::world::{InFlight, Instance, LinkTimes, Links, Msg, Partition};
 
 use super::link_faults::Rates;
 use super::log::{Log, Reset};
-use super::platform::task;
-use super::platform::time::{Instant, sleep_until, timeout};
-use super::socket::Socket;
+use super::observer::Observer;
+use super::peers::Peers;
+use super::socket::{Datagram, Socket};
 use super::time::duration;
 use super::wire::{decode_msg, encode_msg};
 
@@ -83,7 +85,7 @@ impl Network {
         let mut sockets = Vec::new();
         for node in NodeId::all(instance.nodes()) {
             let peers = peers(instance.nodes(), node, stands_for, machine);
-            sockets.push(Socket::bind(node, &peers).await?);
+            sockets.push(Socket::bind(Peers::fixed(node, &peers)).await?);
         }
         let conditions = Conditions {
             links: LinkTimes::default(),
@@ -131,7 +133,7 @@ impl Network {
     /// Takes the messages to a node, and sends each on its way.
     async fn take_in(self: Arc<Self>, to: NodeId) {
         loop {
-            let (from, number, bytes) = self.sockets[to.index()].receive().await;
+            let Datagram { from, number, bytes, .. } = self.sockets[to.index()].receive().await;
             let msg = decode_msg(&*self.instance.machine, &bytes);
             let msg = msg.expect("only nodes send, and what they send can be read");
             if self.is_fifo() {
@@ -219,7 +221,7 @@ impl Network {
         if self.is_cut_off(&flight) {
             return self.log.lost(from, to, msg, true);
         }
-        self.sockets[from.index()].send(to, number, bytes).await;
+        self.sockets[from.index()].send(to, number, 0, bytes).await;
         // Now the machine has it, if it listens.
         self.log.arrived(from, to, msg);
     }

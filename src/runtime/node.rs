@@ -5,101 +5,116 @@
 use std::collections::BTreeMap;
 use std::future::pending;
 use std::io;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
-use tokio::sync::mpsc::{self, UnboundedSender};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 
-use crate::protocol::{
-    CallId, Chance, Choice, Chooser, Circumstances, Delay, NodeId, Outcome, Reading,
-};
+use crate::protocol::{CallId, Chance, Choice, Chooser, Circumstances, Delay, NodeId, Outcome};
 use crate::simulate::faults::fault_points;
 use crate::simulate::timers::TimerModel;
 use crate::world::{
-    self, Budget, Input, Instance, Links, Machine, Msg, Numbered, PacketKind, Ret, Sort, State,
-    StepContext, StepEffect, Timer, TransitionKind,
+    self, Budget, Input, Instance, Links, Machine, Model, Msg, Numbered, PacketKind, Ret, Sort,
+    State, StepContext, StepEffect, Timer, TransitionKind, Words,
 };
 
 use super::client::ClientPort;
+use super::deployed::call_ids::CallIds;
 use super::disk::Disk;
-use super::inbox::{Answer, Arrival, Inbox, Request, Tell};
-use super::link_faults::FifoFaults;
-use super::log::Log;
-use super::platform::task::{self, JoinHandle, yield_now};
-use super::platform::time::{self, Instant};
-use super::time::{UNIT, between, duration};
+use super::inbox::{Answer, Arrival, Inbox, Message, Request};
+use super::observer::Observer;
+use super::platform::allow_preemption;
+use super::tables::Held;
+use super::time::{Clock, between, duration};
+use super::timers::Timers;
 use super::transport::Transport;
 
+/// An estimate of the bytes that an input adds to the tables, besides its messages and saves.
+const BYTES_PER_INPUT: usize = 512;
+
+/// A deployed node renews its tables when they have grown by this many bytes.
+const TABLE_BYTES: usize = 128 << 10;
+
+/// Draws how many copies of a message set out from one node to another.
+pub(super) type Copies = Arc<dyn Fn(NodeId, NodeId, Msg) -> u32 + Send + Sync>;
+
 /// A node's environment.
+#[derive(Clone)]
 pub(super) struct NodeContext {
     pub(super) instance: Arc<Instance>,
     pub(super) me: NodeId,
-    /// The addresses of all nodes, including this one.
-    pub(super) peers: Vec<SocketAddr>,
     /// The folder for the files of its disk.
     pub(super) dir: PathBuf,
     pub(super) seed: u64,
-    /// When the world started, and how far ahead this node's clock was then.
-    pub(super) born: Instant,
+    pub(super) clock: Clock,
+    /// How far ahead this node's clock was when the world started.
     pub(super) skew: u32,
+    /// Whether the protocol assumes a disk without a cache.
+    pub(super) syncs_each_save: bool,
     /// How long timers take in a test; otherwise any time within their bounds.
     pub(super) timers: Option<TimerModel>,
     /// The losses and duplicates of a test with FIFO links.
-    pub(super) fifo_faults: Option<Arc<FifoFaults>>,
-    pub(super) log: Arc<Log>,
+    pub(super) fifo_faults: Option<Copies>,
+    pub(super) log: Arc<dyn Observer>,
     pub(super) port: Arc<ClientPort>,
-    pub(super) tell: Tell,
-    /// What only a deployed node has and knows: its real files, and its earlier boots.
-    pub(super) deployment: Circumstances,
+    pub(super) deployment: Option<Deployed>,
 }
 
-/// A timer that is running.
-struct Armed {
-    generation: u64,
-    due: Instant,
-    longest: u32,
-    sleeper: JoinHandle<()>,
+/// What only a deployed node has.
+#[derive(Clone)]
+pub(super) struct Deployed {
+    /// Its real files, and what it knows of its earlier boots.
+    pub(super) circumstances: Circumstances,
+    /// The identifiers of the calls of its handle, if it has one.
+    pub(super) ids: Option<Arc<CallIds>>,
+    /// Whether it tells a line for each step.
+    pub(super) tells_steps: bool,
 }
 
 struct Node {
     context: NodeContext,
+    /// The model with the tables to which all numbers here refer.
+    model: Arc<dyn Model>,
     machine: Box<dyn Machine>,
     state: State,
     disk: Disk,
     transport: Transport,
-    inbox: UnboundedSender<Arrival>,
-    timers: BTreeMap<Timer, Armed>,
-    generation: u64,
+    inbox: Arc<Inbox>,
+    timers: Timers,
     callers: BTreeMap<CallId, UnboundedSender<Answer>>,
     /// Messages that have overtaken others on a FIFO link and wait for them.
-    early: BTreeMap<(NodeId, u64), Msg>,
+    early: BTreeMap<(NodeId, u64), Held<Msg>>,
+    /// The epoch of the datagrams that this node sends and accepts: see `call_ids`. It changes only
+    /// between two steps.
+    epoch: u64,
     out: StepContext,
     clock: ChaCha8Rng,
 }
 
-/// Runs a node until it is killed.
+/// Runs a node until it is killed or stopped.
 ///
 /// # Errors
-/// If its address or its disk can't be used, or if a deployed node exits.
-pub(super) async fn run(context: NodeContext) -> io::Result<()> {
-    let (inbox, mut arrivals) = mpsc::unbounded_channel();
-    let (machine, tell) = (Arc::clone(&context.instance.machine), Arc::clone(&context.tell));
-    let receiver = Inbox::new(machine, inbox.clone(), tell);
-    let transport = Transport::bind(context.me, &context.peers, receiver).await?;
+/// If its disk can't be used, or if a deployed node exits.
+pub(super) async fn run(
+    context: NodeContext,
+    transport: Transport,
+    inbox: Arc<Inbox>,
+    mut arrivals: UnboundedReceiver<Arrival>,
+) -> io::Result<()> {
     if context.log.listens(context.me) {
         Disk::lose_last_save(&context.dir, &context.me.to_string()).await?;
     }
-    let (disk, saved) = Disk::open(&context.dir, &context.me.to_string()).await?;
-    let saved = match saved {
-        Some(saved) => saved.disk(&*context.instance.machine)?,
-        None => world::Disk::EMPTY,
-    };
-    let mut node = boot(context, disk, saved, transport, inbox).await?;
+    let mut node = boot(context, transport, inbox).await?;
     while let Some(arrival) = arrivals.recv().await {
+        if let Arrival::Stop(result) = arrival {
+            return result;
+        }
         node.handle(arrival).await?;
+        if node.context.deployment.is_some() {
+            node.collect_garbage();
+        }
     }
     Ok(())
 }
@@ -118,49 +133,40 @@ fn stream(context: &NodeContext, purpose: Purpose) -> ChaCha8Rng {
     rng
 }
 
-async fn boot(
-    context: NodeContext,
-    disk: Disk,
-    saved: world::Disk,
-    transport: Transport,
-    inbox: UnboundedSender<Arrival>,
-) -> io::Result<Node> {
+async fn boot(context: NodeContext, transport: Transport, inbox: Arc<Inbox>) -> io::Result<Node> {
+    let (disk, saved) = Disk::open(&context.dir, &context.me.to_string()).await?;
+    let model = inbox.tables.current();
     let chance = stream(&context, Purpose::ProtocolChoices);
-    let clock = stream(&context, Purpose::TimerDelays);
-    let now = context.log.clock_at_boot(context.me, elapsed(&context.instance, context.born));
+    let now = context.log.clock_at_boot(context.me, context.clock.now());
     let mut out = StepContext::new(Chooser::new(Chance::Drawn(Box::new(chance))));
     out.clock = context.log.shown(context.me, now + context.skew);
-    let machine = context.instance.machine.live(context.instance.nodes(), true);
-    out.disk = saved;
+    out.disk = match saved {
+        Some(saved) => saved.disk(&*model)?,
+        None => world::Disk::EMPTY,
+    };
     let mut node = Node {
         state: State::new(context.me.0.into()),
-        context,
-        machine,
+        machine: model.live(context.instance.nodes(), true),
+        model,
         disk,
         transport,
-        inbox: inbox.clone(),
-        timers: BTreeMap::new(),
-        generation: 0,
+        inbox,
+        timers: Timers::default(),
         callers: BTreeMap::new(),
         early: BTreeMap::new(),
+        epoch: 0,
         out,
-        clock,
+        clock: stream(&context, Purpose::TimerDelays),
+        context,
     };
-    node.run_handler(Input::Boot);
+    node.raise_epoch(0).await?;
+    node.run_handler(Input::Boot, 0);
     let Node { context, machine, out, .. } = &node;
     let now = logged_time(&context.instance, &**machine, now);
     context.log.boot(context.me, now, out);
     node.perform().await?;
-    node.context.port.open(inbox);
+    node.context.port.open(node.inbox.arrivals.clone());
     Ok(node)
-}
-
-/// The units of time since the world started; 0 in a scenario without clocks.
-pub(super) fn elapsed(instance: &Instance, born: Instant) -> u32 {
-    if !instance.timed() && instance.settings().horizon == 0 {
-        return 0;
-    }
-    u32::try_from(born.elapsed().as_millis() / UNIT.as_millis()).unwrap_or(u32::MAX)
 }
 
 /// The time of a step for the log, if anything can depend on it. Properties may read clocks up to
@@ -172,32 +178,21 @@ fn logged_time(instance: &Instance, machine: &dyn Machine, now: u32) -> Option<u
 impl Node {
     /// Handles one input.
     async fn handle(&mut self, arrival: Arrival) -> io::Result<()> {
-        let me = self.context.me;
         match arrival {
-            Arrival::Message(from, number, msg)
-                if self.context.instance.settings().links == Links::Fifo =>
-            {
-                self.early.insert((from, number), msg);
-                self.receive_in_order(from).await
-            }
-            Arrival::Message(from, _, msg) => self.receive(from, msg).await,
-            Arrival::Timer(timer, generation) => {
-                if self.timers.get(&timer).is_none_or(|armed| armed.generation != generation) {
-                    return Ok(());
-                }
-                self.fire(timer).await
-            }
-            Arrival::Fault(timer) => {
-                let is_ready = self.timers.get(&timer).is_some_and(|it| it.due <= Instant::now());
-                if is_ready { self.fire(timer).await } else { Ok(()) }
-            }
-            #[cfg(not(madsim))]
-            Arrival::Packet(from, packet) => self.receive(from, packet).await,
-            Arrival::Call(Request { call, op, drawn }, answers) => {
+            Arrival::Message(message) => self.take_message(message).await,
+            Arrival::Epoch(epoch) => self.raise_epoch(epoch).await,
+            Arrival::Timer(serial) => match self.timers.with_serial(serial) {
+                Some(timer) => self.fire(timer).await,
+                None => Ok(()),
+            },
+            Arrival::Fault(timer) if self.timers.is_due(timer) => self.fire(timer).await,
+            Arrival::Call(Request { call, generation, op, drawn }, answers) => {
                 let _ = answers.send(Answer::Accepted);
                 self.callers.insert(call, answers);
-                self.step_after(&drawn, TransitionKind::Call(call, me, op), Input::Call(call, op))
-                    .await
+                self.epoch = self.epoch.max(generation);
+                let op = op.number_in(&self.model);
+                let kind = TransitionKind::Call(call, self.context.me, op);
+                self.step_with(kind, Input::Call(call, op), &drawn, generation).await
             }
             Arrival::GiveUp(call) => {
                 if !self.allows(Budget::Cancels) || !self.callers.contains_key(&call) {
@@ -207,7 +202,32 @@ impl Node {
                 self.end(call, Outcome::Unknown);
                 Ok(())
             }
+            Arrival::Fault(_) | Arrival::Stop(_) => Ok(()),
         }
+    }
+
+    /// Renews the tables if they are mostly garbage, and copies the values that are still needed.
+    fn collect_garbage(&mut self) {
+        let bytes = self.inbox.tables.grow(BYTES_PER_INPUT);
+        if bytes < TABLE_BYTES + BYTES_PER_INPUT * self.timers.len() {
+            return;
+        }
+        let new = self.inbox.tables.renew();
+        let old = std::mem::replace(&mut self.model, Arc::clone(&new));
+        self.timers.renumber(|timer| old.move_to(&*new, timer));
+        self.out.disk = old.move_to(&*new, self.out.disk);
+        let moved = self.machine.move_nodes(self.state, &*new);
+        (self.machine, self.state) = moved.expect("the machine is a running system");
+    }
+
+    /// Makes this node's epoch at least `epoch`, and at least the one that it has saved.
+    async fn raise_epoch(&mut self, epoch: u64) -> io::Result<()> {
+        let ids = self.context.deployment.as_ref().and_then(|it| it.ids.as_ref());
+        self.epoch = match ids {
+            Some(ids) => ids.raise_epoch(epoch).await?,
+            None => self.epoch.max(epoch),
+        };
+        Ok(())
     }
 
     /// Fires an expired timer, unless it is a fault that may not happen now.
@@ -221,7 +241,7 @@ impl Node {
         if !may_fire {
             return Ok(());
         }
-        self.timers.remove(&timer);
+        self.timers.remove(timer);
         log.set_timer(*me, timer, None);
         let fires = |node, timer| match is_rare {
             true => TransitionKind::of_rare_timer(&*self.machine, node, timer),
@@ -234,17 +254,31 @@ impl Node {
         self.context.log.allows(fault, &self.context.instance.settings().faults)
     }
 
-    /// Handles the messages of a FIFO link, up to the first gap. A lost message blocks the link
-    /// forever, like one that stays in flight in the world.
-    async fn receive_in_order(&mut self, from: NodeId) -> io::Result<()> {
+    /// Handles a message, unless it is stale or has to wait for others.
+    async fn take_message(&mut self, message: Message) -> io::Result<()> {
+        let Message { from, number, epoch, msg, .. } = message;
+        let epoch = epoch.unwrap_or(self.epoch);
+        if epoch > self.epoch {
+            self.raise_epoch(epoch).await?;
+        }
+        if epoch < self.epoch {
+            self.transport.send_epoch(from, self.epoch).await;
+            return Ok(());
+        }
+        if self.context.instance.settings().links != Links::Fifo {
+            return self.receive(from, &msg).await;
+        }
+        // A lost message blocks its link forever, like one that stays in flight in the world.
+        self.early.insert((from, number), msg);
         loop {
             let next = self.context.log.next_arrival(from, self.context.me);
             let Some(msg) = self.early.remove(&(from, next)) else { return Ok(()) };
-            self.receive(from, msg).await?;
+            self.receive(from, &msg).await?;
         }
     }
 
-    async fn receive(&mut self, from: NodeId, msg: Msg) -> io::Result<()> {
+    async fn receive(&mut self, from: NodeId, msg: &Held<Msg>) -> io::Result<()> {
+        let msg = msg.number_in(&self.model);
         let opens = self.machine.lane(msg).kind == PacketKind::Syn;
         if !opens && !self.machine.has_socket(Some(self.state), msg) {
             self.context.log.discarded(from, self.context.me, msg);
@@ -255,40 +289,56 @@ impl Node {
     }
 
     async fn step(&mut self, kind: TransitionKind, input: Input) -> io::Result<()> {
-        self.step_after(&[], kind, input).await
+        self.step_with(kind, input, &[], 0).await
     }
 
-    /// Takes a step. In the log, the workload's choices `drawn` come before those of the handler.
-    async fn step_after(
+    /// Takes a step. A call has a `generation`, and the workload's choices `drawn`, which come
+    /// before those of the handler in the log.
+    async fn step_with(
         &mut self,
-        drawn: &[Choice],
         kind: TransitionKind,
         input: Input,
+        drawn: &[Choice],
+        generation: u64,
     ) -> io::Result<()> {
-        let now = elapsed(&self.context.instance, self.context.born);
         let Node { context, out, timers, .. } = self;
+        let now = context.clock.now();
         out.clock = context.log.shown(context.me, now + context.skew);
         out.begin_transition();
         out.chooser.choices.extend(drawn);
         out.timers.clear();
         if context.instance.stopwatches {
-            out.timers.extend(timers.iter().map(|(timer, armed)| (*timer, armed.reading())));
+            out.timers.extend(timers.readings(context.clock));
         }
-        self.run_handler(input);
-        let Node { context, machine, out, .. } = self;
+        self.run_handler(input, generation);
+        let Node { context, machine, out, model, inbox, .. } = self;
+        if let Some(deployment) = &context.deployment {
+            if now == u32::MAX && machine.has_read_clock() {
+                let reason = "the clock has reached its last value: restart the node";
+                return Err(io::Error::other(reason));
+            }
+            if deployment.tells_steps {
+                (inbox.tell)(&out.transition(kind, None).words(&**model));
+            }
+        }
         let now = logged_time(&context.instance, &**machine, now);
         context.log.begin(context.me, kind, now, out);
         self.perform().await
     }
 
     /// Runs the protocol's handler, with the named faults that are due.
-    fn run_handler(&mut self, input: Input) {
+    fn run_handler(&mut self, input: Input, generation: u64) {
         let NodeContext { log, me, deployment, .. } = &self.context;
-        if !self.machine.layers().affect_steps() {
-            self.state = self.machine.handle(*me, self.state, input, &mut self.out, None);
-            return;
-        }
-        let (mut step, boots) = (deployment.clone(), log.boots(*me));
+        let mut step = match deployment {
+            Some(deployment) => deployment.circumstances.clone(),
+            None if self.machine.layers().affect_steps() => Circumstances::default(),
+            None => {
+                self.state = self.machine.handle(*me, self.state, input, &mut self.out, None);
+                return;
+            }
+        };
+        let boots = log.boots(*me);
+        step.generation = generation;
         step.incarnation = step.incarnation.wrapping_add(boots as u16);
         step.lost_power = input == Input::Boot && (step.lost_power || log.lost_power(*me));
         if boots > 0 {
@@ -306,14 +356,11 @@ impl Node {
     async fn perform(&mut self) -> io::Result<()> {
         let mut effects = std::mem::take(&mut self.out.effects).into_iter();
         while let Some(effect) = effects.next() {
-            yield_now().await;
+            allow_preemption().await;
             if self.context.log.stops_here(self.context.me) {
-                if cfg!(not(madsim)) {
-                    return Err(io::Error::other(format!("{} has exited", self.context.me)));
-                }
                 // The supervisor is about to kill this machine. At the start it waits for the port.
                 if self.context.log.is_in_first_boot(self.context.me) {
-                    self.context.port.open(self.inbox.clone());
+                    self.context.port.open(self.inbox.arrivals.clone());
                 }
                 pending::<()>().await;
             }
@@ -326,41 +373,27 @@ impl Node {
 
     /// Performs an effect. `later` has the remaining effects of its step.
     async fn perform_one(&mut self, effect: StepEffect, later: &[StepEffect]) -> io::Result<()> {
+        let me = self.context.me;
         match effect {
-            StepEffect::Save(disk) => {
-                self.out.disk = disk;
-                let model = &self.context.instance.machine;
-                let (types, bytes) = (model.disk_types(disk), model.write(Sort::Disk, disk.0));
-                self.disk.save(&types, &bytes).await?;
-                // If the scenario has no lost saves, it assumes a disk without a cache.
-                if self.context.instance.settings().faults.lost_saves == 0 {
-                    self.disk.sync().await?;
-                } else if model.layers().files.is_some() {
-                    // Simulated files have a page cache of their own, within each save.
-                    self.disk.sync().await?;
-                    self.context.log.saved_files(self.context.me, disk);
-                } else {
-                    self.context.log.saved(self.context.me, disk);
-                }
-            }
+            StepEffect::Save(disk) => self.save(disk).await?,
             StepEffect::Sync => {
                 self.disk.sync().await?;
-                self.context.log.synced(self.context.me);
+                self.context.log.synced(me);
             }
             // Nothing arrives without a link. The check of the log reports the ill-formed step.
-            StepEffect::Send(to, _) if !self.context.instance.links(self.context.me, to) => {}
+            StepEffect::Send(to, _) if !self.context.instance.links(me, to) => {}
             StepEffect::Send(to, msg) => {
                 for _ in 0..self.copies(to, msg, later) {
-                    self.send(to, msg).await;
+                    self.send(to, msg).await?;
                 }
             }
-            StepEffect::Exit => unreachable!("the node has stopped before its exit"),
+            // On madsim, the node has stopped before its exit.
+            StepEffect::Exit => return Err(io::Error::other(format!("{me} has exited"))),
             StepEffect::Remark(_) => unreachable!("only an explanation makes remarks"),
             StepEffect::Arm(timer, delay) => self.arm(timer, delay),
             StepEffect::Disarm(timer) => {
-                if let Some(armed) = self.timers.remove(&timer) {
-                    armed.sleeper.abort();
-                    self.context.log.set_timer(self.context.me, timer, None);
+                if self.timers.disarm(timer) {
+                    self.context.log.set_timer(me, timer, None);
                 }
             }
             StepEffect::Reply(call, outcome) => self.end(call, outcome),
@@ -370,62 +403,64 @@ impl Node {
         Ok(())
     }
 
+    async fn save(&mut self, disk: world::Disk) -> io::Result<()> {
+        self.out.disk = disk;
+        let bytes = self.model.write(Sort::Disk, disk.0);
+        self.inbox.tables.grow(bytes.len());
+        self.disk.save(&self.model.disk_types(disk), &bytes).await?;
+        if self.context.syncs_each_save {
+            self.disk.sync().await?;
+        } else if self.model.layers().files.is_some() {
+            // Simulated files have a page cache of their own, within each save.
+            self.disk.sync().await?;
+            self.context.log.saved_files(self.context.me, disk);
+        } else {
+            self.context.log.saved(self.context.me, disk);
+        }
+        Ok(())
+    }
+
     /// How many copies of a message are sent: one, unless a test injects a fault into a FIFO link.
     fn copies(&self, to: NodeId, msg: Msg, later: &[StepEffect]) -> u32 {
-        let NodeContext { instance, log, me, fifo_faults, .. } = &self.context;
+        let NodeContext { me, fifo_faults, .. } = &self.context;
         match fifo_faults {
-            Some(faults) if to != *me && !later.contains(&StepEffect::Send(to, msg)) => {
-                faults.copies(instance, log, (*me, to, msg))
+            Some(copies) if to != *me && !later.contains(&StepEffect::Send(to, msg)) => {
+                copies(*me, to, msg)
             }
             _ => 1,
         }
     }
 
-    async fn send(&mut self, to: NodeId, msg: Msg) {
+    async fn send(&mut self, to: NodeId, msg: Msg) -> io::Result<()> {
         let NodeContext { instance, log, me, .. } = &self.context;
+        assert!(to.0 < instance.nodes(), "{me} sends a message to {to}, which does not exist");
         let number = log.next_sent(*me, to);
         if to == *me {
-            let _ = self.inbox.send(Arrival::Message(to, number, msg));
+            let message = Message::new(to, Held::new(&self.model, msg), None);
+            self.inbox.put(Arrival::Message(message.with(number, None)));
             log.arrived(to, to, msg);
         } else {
-            self.transport.send(&*instance.machine, to, number, msg).await;
+            let bytes = self.transport.send(&*self.model, to, msg, number, self.epoch).await?;
+            self.inbox.tables.grow(bytes);
         }
         log.sent(*me, to);
+        Ok(())
     }
 
     /// Ends a call, if it is open.
     fn end(&mut self, call: CallId, outcome: Outcome<Ret>) {
         if let Some(answers) = self.callers.remove(&call) {
-            let _ = answers.send(Answer::Ended(outcome));
+            let _ = answers.send(Answer::Ended(outcome.map(|ret| Held::new(&self.model, ret))));
         }
     }
 
     fn arm(&mut self, timer: Timer, delay: Delay) {
-        self.generation += 1;
-        let (generation, inbox, name) = (self.generation, self.inbox.clone(), timer);
-        let instance = &self.context.instance;
-        let length = match &self.context.timers {
+        let NodeContext { instance, clock, timers, log, me, .. } = &self.context;
+        let length = match timers {
             Some(model) => duration(instance, model.ticks(instance, delay, &mut self.clock)),
-            None => between(&mut self.clock, UNIT * delay.lo, UNIT * delay.hi),
+            None => between(&mut self.clock, clock.unit * delay.lo, clock.unit * delay.hi),
         };
-        let sleeper = task::spawn(async move {
-            time::sleep(length).await;
-            let _ = inbox.send(Arrival::Timer(name, generation));
-        });
-        let due = Instant::now() + length;
-        self.context.log.set_timer(self.context.me, timer, Some(due));
-        let armed = Armed { generation, due, longest: delay.hi, sleeper };
-        if let Some(replaced) = self.timers.insert(timer, armed) {
-            replaced.sleeper.abort();
-        }
-    }
-}
-
-impl Armed {
-    /// The timer's remaining time in whole units.
-    fn reading(&self) -> Reading {
-        let left = self.due.saturating_duration_since(Instant::now());
-        let left = u32::try_from(left.as_millis() / UNIT.as_millis()).unwrap_or(u32::MAX);
-        Reading { lo: 0, hi: self.longest, shown: Some(left.min(self.longest)) }
+        let due = self.timers.arm(timer, length, delay.hi, &self.inbox);
+        log.set_timer(*me, timer, Some(due));
     }
 }

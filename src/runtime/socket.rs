@@ -2,70 +2,91 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::protocol::NodeId;
 
-use super::platform::time::sleep;
-use super::platform::{self, UdpSocket};
+use super::peers::Peers;
+use super::platform::{UdpSocket, sleep};
 use super::wire::{decode, encode};
 
 /// The longest datagram that UDP carries over IPv4.
 const LONGEST: usize = 65_507;
 
-/// The prefix of a datagram in this version of the format. The first version began with the number
+/// The prefix of a datagram in the epoch 0. The first version of the format began with the number
 /// of the sending node, which is always less than `0xff`.
-const VERSION: [u8; 2] = [0xff, 2];
+const FIRST_EPOCH: [u8; 2] = [0xff, 2];
+
+/// The prefix of a datagram that names its epoch. seedbed 0.3.0 drops it.
+const LATER_EPOCH: [u8; 2] = [0xff, 3];
 
 /// A bound socket.
 pub(super) struct Socket {
     udp: UdpSocket,
-    me: NodeId,
-    peers: Vec<SocketAddr>,
+    peers: Arc<Peers>,
+}
+
+/// A datagram from a peer.
+pub(super) struct Datagram {
+    pub(super) from: NodeId,
+    /// The message's number on its link.
+    pub(super) number: u64,
+    pub(super) epoch: u64,
+    /// The message. There is none if the peer only tells its epoch, or has another format.
+    pub(super) bytes: Vec<u8>,
 }
 
 impl Socket {
     /// Binds a node's own address.
-    pub(super) async fn bind(me: NodeId, peers: &[SocketAddr]) -> io::Result<Socket> {
-        let udp = UdpSocket::bind(peers[me.index()]).await?;
-        Ok(Socket { udp, me, peers: peers.to_vec() })
+    pub(super) async fn bind(peers: Arc<Peers>) -> io::Result<Socket> {
+        Ok(Socket { udp: UdpSocket::bind(peers.own()).await?, peers })
     }
 
     /// Sends a message with its number on the link. The network may lose it, so network errors are
     /// ignored.
-    pub(super) async fn send(&self, to: NodeId, number: u64, msg: &[u8]) {
-        let datagram = [&VERSION[..], &encode(&(self.me, number, msg))[..]].concat();
+    pub(super) async fn send(&self, to: NodeId, number: u64, epoch: u64, msg: &[u8]) {
+        let me = self.peers.me;
+        let datagram = match epoch {
+            0 => [&FIRST_EPOCH[..], &encode(&(me, number, msg))].concat(),
+            _ => [&LATER_EPOCH[..], &encode(&(me, number, msg, epoch))].concat(),
+        };
         assert!(
             datagram.len() <= LONGEST,
             "a message of {} bytes is too long for a datagram",
             datagram.len()
         );
-        let _ = platform::send(&self.udp, self.peers[to.index()], &datagram).await;
+        if let Some(address) = self.peers.address(to) {
+            let _ = self.udp.send(address, &datagram).await;
+        }
     }
 
-    /// Waits for the next message, and returns its sender, its number and its bytes. Datagrams from
-    /// other addresses are dropped. A node with another version sends no bytes.
-    pub(super) async fn receive(&self) -> (NodeId, u64, Vec<u8>) {
+    /// Waits for the next datagram from a peer. Those from other addresses are dropped.
+    pub(super) async fn receive(&self) -> Datagram {
         let mut buffer = vec![0; LONGEST];
         loop {
-            let Ok((length, sender)) = self.udp.recv_from(&mut buffer).await else {
+            let Ok((length, sender)) = self.udp.receive(&mut buffer).await else {
                 // If the error lasts, time must pass all the same.
                 sleep(Duration::from_millis(1)).await;
                 continue;
             };
-            let Some(datagram) = buffer[..length].strip_prefix(&VERSION) else {
-                let mut peers = NodeId::all(u8::MAX).zip(&self.peers);
-                match peers.find(|(_, peer)| **peer == sender) {
-                    Some((from, _)) => return (from, 0, Vec::new()),
-                    None => continue,
-                }
-            };
-            let Some((from, number, msg)) = decode::<(NodeId, u64, Vec<u8>)>(datagram) else {
-                continue;
-            };
-            if self.peers.get(from.index()) == Some(&sender) {
-                return (from, number, msg);
+            let datagram = self.parse(&buffer[..length], sender);
+            if let Some(datagram) = datagram.filter(|it| self.peers.has(it.from, sender)) {
+                return datagram;
             }
+        }
+    }
+
+    fn parse(&self, datagram: &[u8], sender: SocketAddr) -> Option<Datagram> {
+        if let Some(rest) = datagram.strip_prefix(&FIRST_EPOCH) {
+            let (from, number, bytes) = decode(rest)?;
+            Some(Datagram { from, number, epoch: 0, bytes })
+        } else if let Some(rest) = datagram.strip_prefix(&LATER_EPOCH) {
+            let (from, number, bytes, epoch) = decode(rest)?;
+            Some(Datagram { from, number, epoch, bytes })
+        } else {
+            let from = self.peers.nodes().find(|node| self.peers.has(*node, sender))?;
+            Some(Datagram { from, number: 0, epoch: 0, bytes: Vec::new() })
         }
     }
 }

@@ -21,9 +21,10 @@ use crate::world::{
 };
 
 use super::client::ClientPort;
+use super::deployed::names::ProcessNames;
 use super::disk::Disk;
-use super::names::ProcessNames;
-use super::platform::{self, File, SYNCED_FOLDERS};
+use super::platform::{File, SYNCED_FOLDERS};
+use super::tables::Held;
 use super::wire::{decode, encode};
 use super::{ClusterRun, run_cluster};
 
@@ -404,7 +405,8 @@ fn time_passes_while_a_client_calls_a_node_that_is_gone() {
         // The node has returned or panicked, and nobody has closed its port.
         port.open(mpsc::unbounded_channel().0);
         let call = CallId { process: crate::protocol::ProcessId(0), number: 0 };
-        let call = port.call(super::inbox::Request { call, op: world::Op(0), drawn: Vec::new() });
+        let op = Held::new(&Scenario::<Sum>::new().instance().machine, world::Op(0));
+        let call = port.call(super::inbox::Request { call, generation: 0, op, drawn: Vec::new() });
         assert!(timeout(Duration::from_secs(1), call).await.is_err(), "nobody answers");
     });
 }
@@ -442,8 +444,7 @@ fn on_a_machine<T: Send + 'static>(run: impl Future<Output = T> + Send + 'static
 }
 
 async fn write(file: &str, bytes: &[u8]) {
-    let mut file = File::create(file).await.expect("a file");
-    platform::write(&mut file, bytes).await.expect("it can be written");
+    File::write(Path::new(file), bytes.to_vec()).await.expect("it can be written");
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! What the log of a run on madsim leaves out: the times of its actions, its pauses and its
 //! partitions.
 
+use std::time::Instant;
+
 use crate::protocol::NodeId;
 use crate::world::Partition;
-
-use super::platform::time::Instant;
 
 /// An event of a run, with its time.
 #[derive(Clone, Copy)]

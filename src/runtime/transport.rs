@@ -1,59 +1,74 @@
-//! How a node's messages travel: as datagrams, or over TCP if its scenario has connections. On
-//! madsim they are always datagrams, and the simulated network keeps their order.
+//! How a node's messages travel: as datagrams, or over TCP if its scenario has FIFO links or
+//! connections. On madsim they are always datagrams, and the simulated network keeps their order.
 
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::protocol::NodeId;
 use crate::world::{Model, Msg};
 
-use super::inbox::{Arrival, Inbox};
-use super::platform::task;
-use super::socket::Socket;
+use super::deployed::fifo::FifoLinks;
+use super::deployed::tcp::Streams;
+use super::inbox::{Arrival, Inbox, Message};
+use super::peers::Peers;
+use super::platform::Task;
+use super::socket::{Datagram, Socket};
 use super::wire::encode_msg;
-
-#[cfg(not(madsim))]
-use super::tcp::Streams;
 
 /// A node's bound socket.
 pub(super) enum Transport {
     Datagrams(Arc<Socket>),
-    #[cfg(not(madsim))]
+    Fifo(Arc<FifoLinks>),
     Streams(Arc<Streams>),
 }
 
 impl Transport {
-    /// Binds a node's own address, and moves what arrives there to its inbox.
-    pub(super) async fn bind(me: NodeId, peers: &[SocketAddr], inbox: Inbox) -> io::Result<Self> {
-        #[cfg(not(madsim))]
-        if inbox.machine().layers().connections.is_some() {
-            return Streams::listen(me, peers, inbox).map(Transport::Streams);
-        }
-        let socket = Arc::new(Socket::bind(me, peers).await?);
-        task::spawn(forward_datagrams(Arc::clone(&socket), inbox));
+    /// Binds a node's own address for datagrams, and moves what arrives there to its inbox.
+    pub(super) async fn datagrams(peers: Arc<Peers>, inbox: Arc<Inbox>) -> io::Result<Self> {
+        let socket = Arc::new(Socket::bind(peers).await?);
+        Task::spawn(forward_datagrams(Arc::clone(&socket), inbox));
         Ok(Transport::Datagrams(socket))
     }
 
-    /// Sends a message, which has this number on its link.
-    pub(super) async fn send(&self, machine: &dyn Model, to: NodeId, number: u64, msg: Msg) {
+    /// Sends a message, and returns its length. A datagram also has its number on the link, and
+    /// the sender's epoch.
+    ///
+    /// # Errors
+    /// If a FIFO link can neither keep nor drop the message.
+    pub(super) async fn send(
+        &self,
+        model: &dyn Model,
+        to: NodeId,
+        msg: Msg,
+        number: u64,
+        epoch: u64,
+    ) -> io::Result<usize> {
+        let bytes = encode_msg(model, msg);
         match self {
-            Transport::Datagrams(socket) => {
-                socket.send(to, number, &encode_msg(machine, msg)).await
-            }
-            #[cfg(not(madsim))]
-            Transport::Streams(streams) => streams.send(to, msg),
+            Transport::Datagrams(socket) => socket.send(to, number, epoch, &bytes).await,
+            Transport::Fifo(links) => links.send(to, &bytes)?,
+            Transport::Streams(streams) => streams.send(model, to, msg, &bytes),
+        }
+        Ok(bytes.len())
+    }
+
+    /// Tells a peer this node's epoch.
+    pub(super) async fn send_epoch(&self, to: NodeId, epoch: u64) {
+        if let Transport::Datagrams(socket) = self {
+            socket.send(to, 0, epoch, &[]).await;
         }
     }
 }
 
 /// This is a separate task, since a cancelled receive may lose a datagram.
-async fn forward_datagrams(socket: Arc<Socket>, inbox: Inbox) {
-    loop {
-        let (from, number, bytes) = socket.receive().await;
-        let Some(msg) = inbox.decode(from, &bytes) else { continue };
-        if inbox.arrivals.send(Arrival::Message(from, number, msg)).is_err() {
-            return;
+async fn forward_datagrams(socket: Arc<Socket>, inbox: Arc<Inbox>) {
+    while !inbox.arrivals.is_closed() {
+        let Datagram { from, number, epoch, bytes } = socket.receive().await;
+        let room = inbox.room().await;
+        if bytes.is_empty() && epoch > 0 {
+            inbox.put(Arrival::Epoch(epoch));
+        } else if let Some(msg) = inbox.decode(from, &bytes) {
+            inbox.put(Arrival::Message(Message::new(from, msg, room).with(number, Some(epoch))));
         }
     }
 }

@@ -14,9 +14,9 @@ pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
     postcard::to_vec(value).expect("messages and disks are plain values")
 }
 
-/// Decodes a value; `None` if the bytes are invalid or incomplete.
+/// Decodes the value with which the bytes begin; `None` if they are invalid or incomplete.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes).ok()
+    postcard::take_from_bytes(bytes).ok().map(|(value, _rest)| value)
 }
 
 /// Encodes a message with the digest of its types.

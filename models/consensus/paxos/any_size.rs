@@ -54,6 +54,7 @@ fn base(name: &'static str) -> Scenario<Paxos> {
         .workload(write_then_read)
         .each_pair(AGREEMENT, agreement)
         .linearizable(REGISTER)
+        .when_deployed(super::without_retry_limit)
         .deployable()
 }
 

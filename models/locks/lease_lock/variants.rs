@@ -175,6 +175,7 @@ fn base() -> Scenario<LeaseLock> {
                 _ => true,
             })
         })
+        .reuses_call_ids()
         .deployable()
 }
 

@@ -203,6 +203,18 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
         self.values.map(sort, number, Mapping { id, node: &|node| node }, values_of(to))
     }
 
+    fn move_nodes(&self, state: State, to: &dyn Model) -> Option<(Box<dyn Machine>, State)> {
+        let (inner, own_state) = self.inner.move_nodes(self.protocol_state(state), to)?;
+        let id = &|sort, number| match sort {
+            Sort::State => own_state.0,
+            _ => self.inner.moved(sort, number, to),
+        };
+        let values = Arc::clone(values_of(to));
+        let mapping = Mapping { id, node: &|node| node };
+        let state = State(self.values.map(Sort::State, state.0, mapping, &values));
+        Some((Box::new(Connected { values, ..self.around(inner) }), state))
+    }
+
     delegate! {
         fn layers() -> &Layers;
         fn has_unsynced_files(disk: Disk) -> bool;

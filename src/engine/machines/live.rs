@@ -217,4 +217,11 @@ impl Machine for Live {
             _ => self.inner.moved(sort, n, to),
         }
     }
+
+    fn move_nodes(&self, state: State, to: &dyn Model) -> Option<(Box<dyn Machine>, State)> {
+        let next = Live::new(Interned::behind(to).clone(), 0, self.interning.msgs);
+        next.nodes.swap(&self.nodes);
+        next.monitors.swap(&self.monitors);
+        Some((Box::new(next), state))
+    }
 }

@@ -123,6 +123,9 @@ pub struct Circumstances {
     /// In a boot with connections: how often the node has crashed.
     #[doc(hidden)]
     pub incarnation: u16,
+    /// In the step that begins a call at a deployed node: the generation of the call's identifier.
+    #[doc(hidden)]
+    pub generation: u64,
     /// The faults that happen if the step gets to them.
     #[doc(hidden)]
     pub injected: Vec<FaultPoint>,

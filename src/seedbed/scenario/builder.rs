@@ -20,7 +20,6 @@ use crate::judge::object::Object;
 use crate::protocol::{Bug, Checkable, NodeId, Protocol, Topology};
 use crate::world::{FINAL_CALLS, Settings, WELL_FORMED};
 
-use super::codec::codecs;
 use super::draft::{Declared, Draft, Fields};
 use super::handlers::StateFunctions;
 use super::{
@@ -724,7 +723,7 @@ impl<P: Protocol> Scenario<P> {
     }
 }
 
-/// Advanced settings, symmetry and deployment.
+/// Advanced settings and symmetry.
 impl<P: Protocol> Scenario<P> {
     /// Derives parts of the protocol's configuration from the settings, for example a timeout from
     /// the longest message delay.
@@ -750,10 +749,7 @@ impl<P: Protocol> Scenario<P> {
     /// `change` is called for the small world, for the large world, and after `--set` on the
     /// command line.
     pub fn adapt(mut self, change: impl Fn(Self) -> Self + Send + Sync + 'static) -> Self {
-        self.declare().adapt.push(Arc::new(move |draft| {
-            let draft: Box<dyn Any> = draft;
-            Box::new(change(*draft.downcast().expect("it is a draft of this scenario")))
-        }));
+        self.declare().adapt.push(Self::erased_change(change));
         self
     }
 
@@ -913,18 +909,6 @@ impl<P: Protocol> Scenario<P> {
     {
         let generate = |generators| Symmetry::<P>::generated(generators).map(Symmetry::erased);
         self.declare().symmetry = Some((Arc::new(kind), generate));
-        self
-    }
-
-    /// Allows the runtime to run the protocol, on sockets and files or on madsim. The protocol's
-    /// messages and disk must be serializable.
-    #[doc(alias = "serializable")]
-    pub fn deployable(mut self) -> Self
-    where
-        P::Msg: Serialize + DeserializeOwned,
-        P::Disk: Serialize + DeserializeOwned,
-    {
-        self.declare().hooks.codecs = Some(codecs::<P::Msg, P::Disk>());
         self
     }
 }

@@ -27,7 +27,7 @@ type Enlarge = Arc<dyn Fn(Params) -> Params + Send + Sync>;
 type LastChange = Arc<dyn Fn(&mut dyn Draft) + Send + Sync>;
 
 /// Changes a scenario after its parameters are known.
-type Adapt = Arc<dyn Fn(Box<dyn Draft>) -> Box<dyn Draft> + Send + Sync>;
+pub(super) type Adapt = Arc<dyn Fn(Box<dyn Draft>) -> Box<dyn Draft> + Send + Sync>;
 
 /// Returns the operations that the final phase calls at a node.
 type FinalCalls = Arc<dyn Fn(NodeId) -> Vec<Box<dyn Erased>> + Send + Sync>;
@@ -51,6 +51,8 @@ pub(super) struct Declared {
     pub profile: Option<(Arc<Profile>, JudgeBy)>,
     pub enlarge: Vec<Enlarge>,
     pub adapt: Vec<Adapt>,
+    pub when_deployed: Vec<Adapt>,
+    pub reuses_call_ids: bool,
     pub last_changes: Vec<LastChange>,
     pub final_calls: Option<FinalCalls>,
     pub schedule: Schedule,
@@ -98,6 +100,8 @@ impl Declared {
             profile: None,
             enlarge: Vec::new(),
             adapt: Vec::new(),
+            when_deployed: Vec::new(),
+            reuses_call_ids: false,
             last_changes: Vec::new(),
             final_calls: None,
             schedule: Schedule::default(),

@@ -17,6 +17,7 @@ mod claims;
 mod client;
 mod codec;
 mod conditional;
+mod deployment;
 mod draft;
 mod fairness;
 mod handlers;
@@ -37,6 +38,8 @@ pub use any::{AnyScenario, any, catalogue, named};
 pub use assumption::Assumption;
 pub use claims::{Bound, Profile};
 pub use client::{Client, NextCall, Workload};
+#[cfg(feature = "runtime")]
+pub(crate) use deployment::DeployedWorld;
 pub use isolation::MicroOp;
 pub use monitor::{Event, Monitor, Watch};
 pub use node::Node;

@@ -220,6 +220,7 @@ impl Machine for Recorder {
         fn closed_ends(me: NodeId, state: State) -> Vec<(NodeId, Msg)>;
         fn socket_event(notice: Notice) -> Option<Msg>;
         fn protocol_state(state: State) -> State;
+        fn move_nodes(state: State, to: &dyn Model) -> Option<(Box<dyn Machine>, State)>;
         fn has_read_clock() -> bool;
         fn judges_by_clock() -> bool;
         fn breaks_alone(node: Running) -> Option<usize>;

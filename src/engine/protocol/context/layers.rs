@@ -54,6 +54,18 @@ impl<P: Protocol> Context<'_, P> {
         self.circumstances.as_ref().is_some_and(|step| step.lost_power)
     }
 
+    /// In the step that handles an [`Input::Call`](crate::protocol::Input::Call), the generation of
+    /// the call's identifier.
+    ///
+    /// A deployed node that has used all its process identifiers begins a new generation, if the
+    /// scenario declares `reuses_call_ids`. No two calls ever have the same generation and
+    /// [`CallId`](crate::protocol::CallId), and no two processes the same generation and
+    /// [`ProcessId`](crate::protocol::ProcessId). In checks and simulations, the generation is 0.
+    #[doc(alias("unique id", "epoch"))]
+    pub fn call_generation(&self) -> u64 {
+        self.circumstances.as_ref().map_or(0, |step| step.generation)
+    }
+
     /// Ends this node's process, as `std::process::exit` does. Later effects of the step are not
     /// performed.
     ///

@@ -175,6 +175,11 @@ impl Settings {
         self.delay.map_or(0, |(_, longest)| longest)
     }
 
+    /// Whether the network may lose a message between two running nodes.
+    pub fn may_lose_messages(&self) -> bool {
+        self.faults.losses > 0 || self.faults.partitions > 0 && self.in_flight != InFlight::Held
+    }
+
     /// Whether the clocks that nodes read advance.
     pub(crate) fn has_running_clocks(&self) -> bool {
         self.clocks != Clocks::Asynchronous && self.horizon > 0

@@ -33,6 +33,8 @@ macro_rules! forward_queries {
             fn refusal(msg: Msg) -> Option<Msg>;
             fn socket_event(notice: Notice) -> Option<Msg>;
             fn protocol_state(state: State) -> State;
+            fn move_nodes(state: State, to: &dyn $crate::world::Model)
+                -> Option<(Box<dyn $crate::world::Machine>, State)>;
             fn has_read_clock() -> bool;
             fn judges_by_clock() -> bool;
             fn watch(monitors: Monitors, events: &[Event], node: Option<Running>)

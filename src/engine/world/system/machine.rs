@@ -240,6 +240,14 @@ pub trait Machine {
 
     /// The number of the same value in another machine of the same protocol.
     fn moved(&self, sort: Sort, number: u32, to: &dyn Model) -> u32;
+
+    /// Moves the nodes of a running system to one that has the values of `to`, a machine of the
+    /// same protocol. Returns that system with its number for `state`, or `None` if this machine is
+    /// no running system. This machine has no nodes afterwards.
+    #[doc(hidden)]
+    fn move_nodes(&self, _state: State, _to: &dyn Model) -> Option<(Box<dyn Machine>, State)> {
+        None
+    }
 }
 
 /// [`Machine::breaks`], by way of the machine's answers for one node and for two.

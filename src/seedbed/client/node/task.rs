@@ -155,7 +155,8 @@ impl<S: Protocol> Task<S> {
         if self.resent == ctx.config.resends {
             return false;
         }
-        self.resent += 1;
+        // The count wraps before `u8::MAX`, which therefore is no limit.
+        self.resent = self.resent % (u8::MAX - 1) + 1;
         self.send(ctx);
         true
     }

@@ -1,4 +1,4 @@
-//! Process identifiers of clients on real sockets. Nodes remember calls by their process, so after
+//! Process identifiers of the clients of `serve`. Nodes remember calls by their process, so after
 //! a restart the clients must not reuse the identifiers that they had before.
 //!
 //! Identifiers are allocated in generations: with `n` clients, client `c` is process `c` in the
@@ -16,7 +16,7 @@ use super::disk::Disk;
 use super::wire::{decode, encode};
 
 /// The names of the clients that call a node.
-pub(super) struct ProcessNames {
+pub(in super::super) struct ProcessNames {
     /// The number of clients of the whole world.
     clients: u16,
     first: u16,
@@ -30,7 +30,7 @@ impl ProcessNames {
     ///
     /// # Errors
     /// If the disk can't be used, or all names are used up.
-    pub(super) async fn open(
+    pub(in super::super) async fn open(
         dir: &Path,
         node: NodeId,
         clients: u16,
@@ -51,12 +51,12 @@ impl ProcessNames {
     }
 
     /// The process as which a client begins.
-    pub(super) fn first(&self, client: u16) -> ProcessId {
+    pub(in super::super) fn first(&self, client: u16) -> ProcessId {
         ProcessId(client + self.clients * self.first)
     }
 
     /// Makes the name of a process durable. Only then may it call.
-    pub(super) async fn begin(&self, process: ProcessId) -> io::Result<()> {
+    pub(in super::super) async fn begin(&self, process: ProcessId) -> io::Result<()> {
         let generation = process.0 / self.clients;
         let (last, disk) = &mut *self.last.lock().await;
         if generation > *last {

@@ -1,0 +1,168 @@
+//! FIFO links and connections over TCP, with a protocol that sends numbers in ascending order.
+
+use std::time::Duration;
+
+use seedbed::prelude::*;
+use seedbed::runtime::Deployment;
+use tempfile::tempdir;
+
+use crate::{addresses, eventually};
+
+/// Node 0 sends the numbers, and node 1 checks them. Each has the last number on its disk.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Numbers;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Op {
+    /// Sends the next number, with so many further bytes.
+    Send(usize),
+    /// Returns the last number.
+    Last,
+}
+
+/// What the receiver demands of a number.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Demand {
+    NoGap,
+    NoDuplicate,
+}
+
+impl Protocol for Numbers {
+    types!(Config = Demand, Msg = (u32, String), Disk = u32, Op = Op, Ret = u32);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Numbers
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let last = *ctx.disk();
+        match input {
+            Call(call, Op::Send(bytes)) => {
+                ctx.save(last + 1);
+                ctx.send(NodeId(1), (last + 1, "x".repeat(bytes)));
+                ctx.reply(call, last + 1);
+            }
+            Call(call, Op::Last) => ctx.reply(call, last),
+            Recv(_, (number, _)) => {
+                let is_right = match ctx.config {
+                    Demand::NoGap => number == last + 1,
+                    Demand::NoDuplicate => number > last,
+                };
+                assert!(is_right, "{number} follows {last}");
+                ctx.save(number);
+            }
+            _ => {}
+        }
+    }
+}
+
+fn scenario(demand: Demand) -> Scenario<Numbers> {
+    Scenario::with_config(demand).fifo().deployable()
+}
+
+const MEBIBYTE: usize = 1 << 20;
+
+#[test]
+fn calls_wait_while_a_link_is_full() {
+    let deployment = Deployment::new(scenario(Demand::NoGap), addresses(2)).timeout(Duration::MAX);
+    let folder = tempdir().unwrap();
+    let sender = deployment.start(NodeId(0), folder.path()).unwrap();
+    for number in 1..=8 {
+        assert_eq!(sender.call(Op::Send(MEBIBYTE)).wait(), Outcome::Ok(number));
+    }
+    let impatient = sender.call_with_timeout(Op::Send(0), Duration::from_millis(100));
+    assert_eq!(impatient.wait(), Outcome::Failed);
+    let patient = sender.call(Op::Send(0));
+    let receiver = deployment.start(NodeId(1), folder.path()).unwrap();
+    assert_eq!(patient.wait(), Outcome::Ok(9));
+    eventually(|| receiver.call(Op::Last).wait() == Outcome::Ok(9));
+}
+
+#[test]
+fn a_full_link_drops_messages_if_the_scenario_loses_some() {
+    let lossy = scenario(Demand::NoDuplicate).losses(1);
+    let deployment = Deployment::new(lossy, addresses(2)).timeout(Duration::from_mins(1));
+    let folder = tempdir().unwrap();
+    let sender = deployment.start(NodeId(0), folder.path()).unwrap();
+    for number in 1..=12 {
+        assert_eq!(sender.call(Op::Send(MEBIBYTE)).wait(), Outcome::Ok(number));
+    }
+    let receiver = deployment.start(NodeId(1), folder.path()).unwrap();
+    eventually(|| receiver.call(Op::Last).wait() == Outcome::Ok(8));
+    sender.stop().unwrap();
+    assert_eq!(receiver.call(Op::Last).wait(), Outcome::Ok(8));
+}
+
+#[test]
+fn a_connection_survives_the_renewal_of_the_tables() {
+    let connected = scenario(Demand::NoGap).schedule(|it| it.connections(true));
+    let deployment = Deployment::new(connected, addresses(2)).timeout(Duration::from_mins(1));
+    let folder = tempdir().unwrap();
+    let nodes = [0, 1].map(|me| deployment.start(NodeId(me), folder.path()).unwrap());
+    for number in 1..=40 {
+        assert_eq!(nodes[0].call(Op::Send(20_000)).wait(), Outcome::Ok(number));
+    }
+    eventually(|| nodes[1].call(Op::Last).wait() == Outcome::Ok(40));
+}
+
+#[cfg(target_os = "linux")]
+mod under_the_supervisor {
+    use seedbed_cluster::{Cluster, Fault, Node, Report, Verdict};
+
+    use super::*;
+    use crate::whole_path::{PORT, ask};
+
+    /// A client has node 0 send numbers, and needs them to arrive at node 1.
+    fn simulate(scenario: Scenario<Numbers>, faults: &[Fault]) -> Report {
+        let server = move |node: Node| {
+            let addresses = node.names().iter().map(|name| format!("{name}:7000"));
+            let me = NodeId(node.index() as u8);
+            let handle = Deployment::new(scenario, addresses).start(me, "data")?;
+            deployed::serve_lines(&handle, &node.listen_address().to_string(), |node, words| {
+                match node.call(if words == ["send"] { Op::Send(0) } else { Op::Last }).wait() {
+                    Outcome::Ok(number) => number.to_string(),
+                    _ => String::new(),
+                }
+            })
+        };
+        let number = |host, request| ask(host, request).ok()?.parse::<u32>().ok();
+        let cluster = Cluster::new().duration(Duration::from_secs(4)).rate(30.0).preemptions(false);
+        cluster
+            .blocking_servers(["sender", "receiver"], PORT, server)
+            .blocking_clients(1, move |client| {
+                for step in client {
+                    let Some(sent) = number("sender", "send") else { continue };
+                    std::thread::sleep(Duration::from_millis(20));
+                    if number("receiver", "last") >= Some(sent) {
+                        step.ok();
+                    }
+                }
+            })
+            .fault_interval(Duration::from_millis(400))
+            .recovery(Duration::from_secs(30))
+            .faults(faults.iter().copied())
+            .simulate(0..6)
+    }
+
+    const NETWORK: [Fault; 3] = [Fault::Reset, Fault::Partition, Fault::Pause];
+
+    #[test]
+    #[ignore = "slow"]
+    fn a_link_loses_nothing_when_its_streams_break() {
+        simulate(scenario(Demand::NoGap), &NETWORK).assert_holds();
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn plain_connections_lose_messages_under_the_same_faults() {
+        let connected = scenario(Demand::NoGap).schedule(|it| it.connections(true));
+        assert!(matches!(simulate(connected, &NETWORK).verdict(), Verdict::Violated(_)));
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn a_crash_duplicates_nothing() {
+        let faults = [Fault::Reset, Fault::Crash, Fault::PowerLoss];
+        simulate(scenario(Demand::NoDuplicate), &faults).assert_holds();
+    }
+}

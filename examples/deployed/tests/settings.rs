@@ -1,0 +1,122 @@
+//! The settings of a deployment, and what it refuses.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use models_memory::abd;
+use seedbed::prelude::*;
+use seedbed::runtime::{Deployment, Place, serve};
+use tempfile::tempdir;
+
+use crate::probe::{self, Op, Probe};
+use crate::{addresses, named, register};
+
+#[track_caller]
+fn assert_refused<P: Protocol>(deployment: Deployment<P>, reason: &str) {
+    let error = deployment.start(NodeId(0), tempdir().unwrap().path()).unwrap_err().to_string();
+    assert!(error.contains(reason), "{error}");
+}
+
+#[test]
+fn nodes_find_each_other_by_host_names() {
+    let names = addresses(2).into_iter().map(|it| it.replace("127.0.0.1", "localhost"));
+    let deployment = Deployment::new(probe::scenario().0, names).timeout(Duration::from_mins(1));
+    let folder = tempdir().unwrap();
+    let nodes = [0, 1].map(|me| deployment.start(NodeId(me), folder.path()).unwrap());
+    assert_eq!(nodes[0].call(Op::Echo(5)).wait(), Outcome::Ok(5));
+}
+
+#[test]
+fn the_unit_is_that_of_timers_and_of_the_clock() {
+    let deployment = Deployment::new(probe::scenario().0, addresses(1));
+    let folder = tempdir().unwrap();
+    let start = |unit| deployment.clone().unit(unit).start(NodeId(0), folder.path()).unwrap();
+    let slow = start(Duration::from_hours(1));
+    let hour = slow.call_with_timeout(Op::Sleep(1), Duration::from_millis(100));
+    assert!(!matches!(hour.wait(), Outcome::Ok(_)));
+    drop(slow);
+    let fast = start(Duration::from_millis(1));
+    let outcome = fast.call_with_timeout(Op::Sleep(50), Duration::MAX).wait();
+    assert!(matches!(outcome, Outcome::Ok(50..)), "{outcome:?}");
+}
+
+#[test]
+fn invalid_settings_are_refused() {
+    let at = |addresses: &[&str]| Deployment::new(probe::scenario().0, addresses);
+    let own = &addresses(1)[0];
+    assert_refused(at(&[]), "it has 0 addresses, but needs 1 to 64");
+    assert_refused(at(&["127.0.0.1"]), "`127.0.0.1` of n0 is no known `host:port`");
+    assert_refused(at(&[own, "localhost"]), "`localhost` of n1 is no `host:port`");
+    assert_refused(at(&["127.0.0.1:0"]), "has the port 0");
+    assert_refused(at(&[own, own]), "is also that of n0");
+    assert_refused(at(&[own, "0.0.0.0:7"]), "names no host");
+    assert_refused(at(&[own, "[::1]:7"]), "has another version of IP");
+    assert_refused(at(&[own, "192.0.2.1:7"]), "which is on loopback");
+    assert_refused(at(&[own]).unit(Duration::ZERO), "between a millisecond and an hour");
+    assert_refused(at(&[own]).open_calls(0), "`open_calls` is 0");
+    assert_refused(at(&[own]).process_ids(64), "less than the 64 process ids");
+    let error = at(&[own]).start(NodeId(1), tempdir().unwrap().path()).unwrap_err();
+    assert_eq!(error.to_string(), "this node is n1, but the last address is that of n0");
+    let plain = Scenario::<Probe>::with_config(Arc::default());
+    assert_refused(Deployment::new(plain, [own]), "add `.deployable()`");
+}
+
+#[test]
+fn what_only_makes_sense_in_a_small_world_is_refused() {
+    let bounded = Deployment::new(register::scenario(), addresses(3));
+    assert_refused(bounded.configure(|it| it.resends = Some(2)), "it needs `resends = None`");
+    let single_writer = named(abd::scenarios(), "abd/single-writer");
+    assert_refused(Deployment::new(single_writer, addresses(3)), "`single_writer = false`");
+    let lossless = probe::scenario().0.needs("no losses", |_, world| world.faults.losses == 0);
+    assert_refused(Deployment::new(lossless, addresses(2)), "it needs no losses");
+    let fixed = probe::scenario().0.adapt(|scenario| scenario.nodes(3));
+    assert_refused(Deployment::new(fixed, addresses(2)), "it has 3 nodes, but got 2 addresses");
+    assert_refused(Deployment::new(crate::lock::scenario(), addresses(2)), "at least 3 nodes");
+}
+
+#[test]
+fn a_folder_belongs_to_one_process_and_one_number_of_nodes() {
+    let folder = tempdir().unwrap();
+    let start =
+        |addresses| Deployment::new(probe::scenario().0, addresses).start(NodeId(0), folder.path());
+    let own = addresses(2);
+    let node = start(own.clone()).unwrap();
+    assert!(start(addresses(2)).unwrap_err().to_string().contains("already runs in this folder"));
+    assert_refused(Deployment::new(probe::scenario().0, own), "n0 can't listen at 127.0.0.1:");
+    node.stop().unwrap();
+    assert!(start(addresses(3)).unwrap_err().to_string().contains("Membership is fixed"));
+}
+
+#[test]
+fn calls_take_turns_if_the_scenario_gives_each_client_a_node() {
+    let (scenario, shared) = probe::scenario();
+    let scenario = scenario.needs("a node for each client", |_, it| it.clients <= it.nodes);
+    let folder = tempdir().unwrap();
+    let node = Deployment::new(scenario, addresses(1)).start(NodeId(0), folder.path()).unwrap();
+    let _open = node.call_with_timeout(Op::Hang, Duration::MAX);
+    shared.wait_for_calls(1);
+    let second = node.call_with_timeout(Op::Return(1), Duration::from_millis(50));
+    assert_eq!(second.wait(), Outcome::Failed);
+}
+
+#[test]
+fn serve_warns_of_a_lossless_world_and_its_processes_are_not_used_again() {
+    let (scenario, shared) = probe::scenario();
+    let scenario = scenario.nodes(2).clients(1).workload(|_| (NodeId(0), Op::Exit));
+    let names = addresses(2);
+    let peers = Vec::from_iter(names.iter().map(|name| name.parse().unwrap()));
+    let folder = tempdir().unwrap();
+    let place = Place { me: NodeId(0), peers: &peers, disk: folder.path(), seed: 0 };
+    let lines = Arc::new(Mutex::new(Vec::new()));
+    let told = Arc::clone(&lines);
+    let tell = move |line: &str| told.lock().unwrap().push(line.to_owned());
+    assert_eq!(serve(&scenario.instance(), place, tell).unwrap_err().to_string(), "n0 has exited");
+    assert!(lines.lock().unwrap()[0].contains("may retransmit none"));
+
+    let node = Deployment::new(scenario.clone(), names).start(NodeId(0), folder.path()).unwrap();
+    shared.abandon(&node, Op::Hang);
+    node.stop().unwrap();
+    assert_ne!(shared.ids()[0], shared.ids()[1]);
+    let error = serve(&scenario.instance(), place, |_| {}).unwrap_err();
+    assert!(error.to_string().contains("a `Deployment` has used this folder"), "{error}");
+}

@@ -1,0 +1,101 @@
+//! The world from which a deployed node gets its configuration.
+//!
+//! Scenarios derive their configuration from their fault budgets: a protocol retransmits as often
+//! as its world loses messages, and saves only if nodes crash. So a deployment's world is the small
+//! one with the largest budgets for crashes and lost messages. What a scenario `needs` then also
+//! decides whether it can be deployed.
+
+use std::sync::Arc;
+
+use seedbed_support::plural::{counted, counted_as};
+
+use crate::protocol::Protocol;
+use crate::world::{BUDGET_MAX, Instance, Links, Params};
+
+use super::super::Scenario;
+use super::super::draft::{Declared, Draft};
+use super::super::instance::{Overrides, instance_under};
+
+/// The most nodes of a world.
+const NODES_MAX: usize = 64;
+
+/// A scenario as a deployment runs it.
+pub(crate) struct DeployedWorld {
+    pub(crate) instance: Arc<Instance>,
+    /// Whether the scenario allows several clients at one node.
+    pub(crate) shares_nodes: bool,
+    /// Whether the small world has no power losses, so that the protocol need not sync.
+    pub(crate) syncs_each_save: bool,
+    pub(crate) reuses_call_ids: bool,
+}
+
+impl DeployedWorld {
+    /// The world of a deployment with so many nodes, or the reason why the scenario has none.
+    pub(crate) fn new<P: Protocol>(scenario: &Scenario<P>, nodes: usize) -> Result<Self, String> {
+        DeployedWorld::of_draft(Box::new(scenario.clone()), nodes)
+            .map_err(|reason| format!("{} can't be deployed: {reason}", scenario.name))
+    }
+
+    fn of_draft(mut draft: Box<dyn Draft>, nodes: usize) -> Result<Self, String> {
+        let addresses = counted_as(nodes, "address", "addresses");
+        if !(1..=NODES_MAX).contains(&nodes) {
+            return Err(format!("it has {addresses}, but needs 1 to {NODES_MAX}"));
+        }
+        let nodes = nodes as u32;
+        let fields = draft.fields();
+        let mut params = fields.params.clone();
+        let declared = Declared::edit(fields.declared);
+        // With many nodes, the group of renamings is large, and no deployment needs it.
+        declared.last_changes.push(Arc::new(|draft| {
+            Declared::edit(draft.fields().declared).symmetry = None;
+        }));
+        let large = declared.large_params(&params);
+        let own_worlds = [&params, &large].map(|params| instantiate(&*draft, params));
+        let small = own_worlds[0].settings();
+        let is_lossy = own_worlds.iter().any(|world| world.settings().may_lose_messages());
+        if !own_worlds[0].has_connections() && (small.links != Links::Fifo || is_lossy) {
+            params.faults.losses = BUDGET_MAX;
+        }
+        params.faults.crashes = BUDGET_MAX;
+        params.faults.joins = 0;
+        // Many scenarios give each client a node of its own, beside their servers.
+        params.clients = (small.clients + nodes).saturating_sub(small.nodes).max(1);
+        params.nodes = nodes;
+
+        let declared = Declared::edit(draft.fields().declared);
+        let reuses_call_ids = declared.reuses_call_ids;
+        declared.adapt.append(&mut declared.when_deployed);
+        let instance = instantiate(&*draft, &params);
+        if let Some(reason) = obstacle(&instance, nodes) {
+            return Err(reason);
+        }
+        params.clients = nodes + 1;
+        let crowded = instantiate(&*draft, &params);
+        let shares_nodes =
+            crowded.settings().clients > nodes && obstacle(&crowded, nodes).is_none();
+        let syncs_each_save = small.faults.lost_saves == 0;
+        Ok(DeployedWorld { instance, shares_nodes, syncs_each_save, reuses_call_ids })
+    }
+}
+
+fn instantiate(draft: &dyn Draft, params: &Params) -> Arc<Instance> {
+    instance_under(draft, params, Overrides::default())
+}
+
+/// Why an instance can't run on so many nodes.
+fn obstacle(instance: &Instance, nodes: u32) -> Option<String> {
+    let addresses = counted_as(nodes, "address", "addresses");
+    if let Some(panic) = &instance.ill_formed {
+        Some(panic.clone())
+    } else if instance.settings().nodes != nodes {
+        Some(format!("it has {}, but got {addresses}", counted(instance.settings().nodes, "node")))
+    } else if nodes < instance.nodes_min {
+        Some(format!(
+            "it needs at least {}, but got {addresses}",
+            counted(instance.nodes_min, "node")
+        ))
+    } else {
+        let what = instance.machine.lacks()?;
+        Some(format!("it needs {what}. A deployment has any number of crashes and lost messages"))
+    }
+}
