@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub enum Revision {
     /// The revision of seedbed 0.3.0, whose traces name none.
     First,
-    /// The revision after seedbed 0.3.0.
+    /// The revision of seedbed 0.4.0.
     #[default]
     FileIdentity,
 }

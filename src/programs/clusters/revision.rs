@@ -18,7 +18,7 @@ pub enum Revision {
     /// The revision of seedbed 0.3.0. The aliases are revisions that no release has written.
     #[serde(alias = "writeback", alias = "time-slices")]
     LongFaults,
-    /// The revision after seedbed 0.3.0.
+    /// The revision of seedbed 0.4.0.
     SeparateTmp,
 }
 

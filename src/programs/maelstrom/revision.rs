@@ -18,7 +18,7 @@ pub enum Revision {
     OutsideWrites,
     /// The revision of seedbed 0.3.0.
     TimeSlices,
-    /// The revision after seedbed 0.3.0.
+    /// The revision of seedbed 0.4.0.
     ThreadLimit,
 }
 
