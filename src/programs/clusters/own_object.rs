@@ -66,6 +66,9 @@ trait Erased: Send + Sync {
     /// Whether `request` is one of an operation; and if so, whether that is read-only.
     fn reads(&self, request: &Value) -> Option<bool>;
 
+    /// Whether `update` changes the response to one of the `reads` in the initial state.
+    fn changes_a_read(&self, update: &Value, reads: &[&Value]) -> bool;
+
     fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String>;
 }
 
@@ -87,13 +90,20 @@ impl OwnObject {
         request
     }
 
-    /// The first update from this `number` on with the operation of `like`. If none comes soon,
-    /// that is `like` itself.
-    pub(super) fn update_like(&self, like: &Value, seed: u64, number: u64) -> Value {
+    /// An update from this `number` on with the operation of `like`, if possible one that changes
+    /// the response to one of the `reads`. If no such operation comes soon, that is `like` itself.
+    pub(super) fn update_like(
+        &self,
+        like: &Value,
+        reads: &[&Value],
+        seed: u64,
+        number: u64,
+    ) -> Value {
         const DRAWS_MAX: u64 = 1_000;
-        let mut all = (number..number + DRAWS_MAX).map(|number| self.request(seed, number));
-        let is_alike = |request: &Value| is_update(request) && request["f"] == like["f"];
-        all.find(is_alike).unwrap_or_else(|| like.clone())
+        let drawn = (number..number + DRAWS_MAX).map(|number| self.request(seed, number));
+        let mut alike = drawn.filter(|request| is_update(request) && request["f"] == like["f"]);
+        let observed = alike.clone().find(|update| self.0.changes_a_read(update, reads));
+        observed.or_else(|| alike.next()).unwrap_or_else(|| like.clone())
     }
 
     /// Whether the object still has the operation of a stored `request`.

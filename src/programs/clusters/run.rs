@@ -225,7 +225,8 @@ pub struct Run {
     /// The servers that no successful call has reached after their last restart or their join.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<usize>,
-    /// Whether no client has heard from any server since that server's last start.
+    /// Whether no client has heard from any server since that server's last start. With an object
+    /// or only a script, an earlier answer counts too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub are_servers_unheard: bool,
     /// The servers that have not obeyed a signal to stop, by the end or until they were killed.

@@ -178,12 +178,12 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
             format!("the final {} of {} fails", call.function(), test.cluster.name_of(call.client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
-    // The judge of an object's history has its own rules of evidence, if there was any traffic.
-    let is_judged = test.cluster.object.is_some() && run.packets > 0;
     let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
-    if run.are_servers_unheard && !is_judged && !has_only_invariants {
+    if run.are_servers_unheard && !has_only_invariants {
         let reason = if test.cluster.has_only_script() {
             "no server answers the script"
+        } else if test.cluster.object.is_some() {
+            "calls succeed, but no server has answered a client"
         } else {
             "calls succeed, but no server has answered a client since its last start"
         };

@@ -73,6 +73,18 @@ impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, 
         Some(self.object.reads(&O::Op::deserialize(request.get("op")?).ok()?))
     }
 
+    fn changes_a_read(&self, update: &Value, reads: &[&Value]) -> bool {
+        let op_of = |request: &Value| O::Op::deserialize(&request["op"]).ok();
+        let Some(update) = op_of(update) else { return false };
+        let mut before = self.object.init();
+        let mut after = before.clone();
+        self.object.apply(&mut after, &update);
+        let mut reads = reads.iter().filter_map(|read| op_of(read));
+        reads.any(|read| {
+            self.object.apply(&mut before, &read) != self.object.apply(&mut after, &read)
+        })
+    }
+
     fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String> {
         let mut verdicts = Vec::new();
         for name in models {

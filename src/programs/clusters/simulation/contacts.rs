@@ -113,12 +113,12 @@ impl Simulation<'_> {
     /// Whether the calls can't have tested the servers as they run now, because none has sent data
     /// to a client since its last start. A script alone decides by itself what it tests when.
     pub(super) fn are_servers_unheard(&self) -> bool {
+        // The judge of a history has its own rules for the time after a restart.
+        let counts_any = self.cluster.has_only_script() || self.cluster.object.is_some();
         let is_answer = |([from, to], last): (&Link, &Option<Time>)| {
             self.cluster.servers().contains(from)
                 && self.cluster.clients().contains(to)
-                && last.is_some_and(|it| {
-                    it >= self.machines[*from].started || self.cluster.has_only_script()
-                })
+                && last.is_some_and(|it| it >= self.machines[*from].started || counts_any)
         };
         !self.cluster.servers().is_empty() && !self.contacts.last_data.iter().any(is_answer)
     }

@@ -301,8 +301,17 @@ impl Simulation<'_> {
             Some(FinalCall::Generated { like }) => {
                 let object = self.test.own_object().expect("only an own object has such calls");
                 let numbers = self.run.calls.iter().filter_map(|it| it.request["number"].as_u64());
-                let mut request =
-                    object.update_like(like, self.plan.seed, numbers.max().unwrap_or(0) + 1);
+                let reads = self.final_calls.turns[&client].calls.iter();
+                let reads = Vec::from_iter(reads.filter_map(|call| match call {
+                    FinalCall::Request(read) => Some(read),
+                    _ => None,
+                }));
+                let mut request = object.update_like(
+                    like,
+                    &reads,
+                    self.plan.seed,
+                    numbers.max().unwrap_or(0) + 1,
+                );
                 request["final"] = true.into();
                 request
             }
@@ -346,6 +355,11 @@ impl Simulation<'_> {
         let enqueues = || earlier.clone().filter(|it| it.function() == "enqueue").count();
         let may_be_empty = outcome != Outcome::Ok && self.has_dequeued_all();
         let current = self.final_calls.turns.get(&client).and_then(|turn| turn.calls.front());
+        // A late answer to an update of an earlier round says nothing about this round's.
+        if matches!(current, Some(FinalCall::Generated { like }) if like["f"] != call.request["f"])
+        {
+            return self.now;
+        }
         let is_stale =
             matches!(current, Some(FinalCall::ReadBack { .. })) && !self.shows_final_write(call);
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return self.now };
