@@ -172,7 +172,7 @@ impl<V: Value> Synod<V> {
     /// Starts a new ballot of this server. Its own promise is saved before the ballot is sent, so
     /// no ballot is used twice.
     pub fn propose(&mut self, me: NodeId, value: V) -> Msg<V> {
-        let ballot = Ballot { round: self.acceptor.ballot.round + 1, proposer: me };
+        let ballot = Ballot { round: self.acceptor.ballot.round.strict_add(1), proposer: me };
         self.acceptor.ballot = ballot;
         let prepares = BTreeMap::from([(me, self.acceptor.accepted.clone())]);
         self.proposer = Some(Proposer { value, prepares, accepts: BTreeSet::new() });

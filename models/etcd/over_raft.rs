@@ -245,7 +245,6 @@ pub fn scenario(recipe: impl Recipe<Service = Server>) -> Scenario<Node> {
         })
         .may_block()
         .covers([ELECTED.name])
-        .when_deployed(|scenario| scenario.with(|config| config.resends = u8::MAX))
         .deployable()
 }
 

@@ -42,7 +42,7 @@ pub(super) struct Message {
     pub(super) from: NodeId,
     /// The message's number on its link. Only a datagram on madsim has another than 0.
     pub(super) number: u64,
-    /// The sender's epoch, if the message has come as a datagram.
+    /// The sender's epoch, unless the message has come over TCP.
     pub(super) epoch: Option<u64>,
     pub(super) msg: Held<Msg>,
     _room: Option<Room>,
@@ -55,8 +55,8 @@ impl Message {
     }
 
     /// The same message with a number and an epoch.
-    pub(super) fn with(self, number: u64, epoch: Option<u64>) -> Message {
-        Message { number, epoch, ..self }
+    pub(super) fn with(self, number: u64, epoch: u64) -> Message {
+        Message { number, epoch: Some(epoch), ..self }
     }
 }
 

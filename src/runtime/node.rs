@@ -262,7 +262,9 @@ impl Node {
             self.raise_epoch(epoch).await?;
         }
         if epoch < self.epoch {
-            self.transport.send_epoch(from, self.epoch).await;
+            if from != self.context.me {
+                self.transport.send_epoch(from, self.epoch).await;
+            }
             return Ok(());
         }
         if self.context.instance.settings().links != Links::Fifo {
@@ -437,7 +439,7 @@ impl Node {
         let number = log.next_sent(*me, to);
         if to == *me {
             let message = Message::new(to, Held::new(&self.model, msg), None);
-            self.inbox.put(Arrival::Message(message.with(number, None)));
+            self.inbox.put(Arrival::Message(message.with(number, self.epoch)));
             log.arrived(to, to, msg);
         } else {
             let bytes = self.transport.send(&*self.model, to, msg, number, self.epoch).await?;

@@ -68,7 +68,7 @@ async fn forward_datagrams(socket: Arc<Socket>, inbox: Arc<Inbox>) {
         if bytes.is_empty() && epoch > 0 {
             inbox.put(Arrival::Epoch(epoch));
         } else if let Some(msg) = inbox.decode(from, &bytes) {
-            inbox.put(Arrival::Message(Message::new(from, msg, room).with(number, Some(epoch))));
+            inbox.put(Arrival::Message(Message::new(from, msg, room).with(number, epoch)));
         }
     }
 }

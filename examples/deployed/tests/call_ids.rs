@@ -37,6 +37,16 @@ fn calls_that_overlap_or_follow_an_unknown_outcome_or_a_restart_have_other_proce
 }
 
 #[test]
+fn the_numbers_continue_after_an_unknown_outcome() {
+    let (scenario, shared) = probe::scenario();
+    let folder = tempdir().unwrap();
+    let deployment = Deployment::new(scenario, addresses(1)).open_calls(1);
+    let node = deployment.start(NodeId(0), folder.path()).unwrap();
+    (0..3).for_each(|_| shared.abandon(&node, Op::Hang));
+    assert_eq!(Vec::from_iter(shared.ids().iter().map(|(_, call)| call.number)), [0, 1, 2]);
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_process_retires_after_its_last_number() {
     let (scenario, shared) = probe::scenario();

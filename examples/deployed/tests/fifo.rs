@@ -107,28 +107,39 @@ fn a_connection_survives_the_renewal_of_the_tables() {
 
 #[cfg(target_os = "linux")]
 mod under_the_supervisor {
+    use std::sync::LazyLock;
+    use std::time::SystemTime;
+
     use seedbed_cluster::{Cluster, Fault, Node, Report, Verdict};
 
     use super::*;
     use crate::whole_path::{PORT, ask};
 
-    /// A client has node 0 send numbers, and needs them to arrive at node 1.
-    fn simulate(scenario: Scenario<Numbers>, faults: &[Fault]) -> Report {
+    fn servers(scenario: Scenario<Numbers>) -> Cluster {
         let server = move |node: Node| {
             let addresses = node.names().iter().map(|name| format!("{name}:7000"));
             let me = NodeId(node.index() as u8);
             let handle = Deployment::new(scenario, addresses).start(me, "data")?;
             deployed::serve_lines(&handle, &node.listen_address().to_string(), |node, words| {
+                static BOOT: LazyLock<SystemTime> = LazyLock::new(SystemTime::now);
+                if words == ["boot"] {
+                    return format!("{:?}", *BOOT);
+                }
                 match node.call(if words == ["send"] { Op::Send(0) } else { Op::Last }).wait() {
                     Outcome::Ok(number) => number.to_string(),
                     _ => String::new(),
                 }
             })
         };
+        Cluster::new().preemptions(false).blocking_servers(["sender", "receiver"], PORT, server)
+    }
+
+    /// A client has node 0 send numbers, and needs them to arrive at node 1.
+    fn simulate(scenario: Scenario<Numbers>, faults: &[Fault]) -> Report {
         let number = |host, request| ask(host, request).ok()?.parse::<u32>().ok();
-        let cluster = Cluster::new().duration(Duration::from_secs(4)).rate(30.0).preemptions(false);
-        cluster
-            .blocking_servers(["sender", "receiver"], PORT, server)
+        servers(scenario)
+            .duration(Duration::from_secs(4))
+            .rate(30.0)
             .blocking_clients(1, move |client| {
                 for step in client {
                     let Some(sent) = number("sender", "send") else { continue };
@@ -157,6 +168,28 @@ mod under_the_supervisor {
     fn plain_connections_lose_messages_under_the_same_faults() {
         let connected = scenario(Demand::NoGap).schedule(|it| it.connections(true));
         assert!(matches!(simulate(connected, &NETWORK).verdict(), Verdict::Violated(_)));
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn a_message_arrives_if_it_is_sent_after_the_receiver_has_recovered_from_a_power_loss() {
+        let delay = || std::thread::sleep(Duration::from_millis(300));
+        let cluster = servers(scenario(Demand::NoDuplicate)).blocking_clients(1, move |client| {
+            for step in client {
+                let Ok(boot) = ask("receiver", "boot") else { continue };
+                delay();
+                let sent = ask("sender", "send").unwrap();
+                delay();
+                if let Ok(last) = ask("receiver", "last")
+                    && ask("receiver", "boot").is_ok_and(|current| current == boot)
+                {
+                    assert_eq!(last, sent);
+                    step.ok();
+                }
+            }
+        });
+        let cluster = cluster.faults([Fault::PowerLoss]).faulty_nodes(["receiver"]);
+        cluster.duration(Duration::from_secs(8)).simulate(0..4).assert_holds();
     }
 
     #[test]

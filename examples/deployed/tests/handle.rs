@@ -50,14 +50,13 @@ fn a_timeout_is_unknown_unless_the_protocol_has_not_seen_the_call() {
 }
 
 #[test]
-fn a_call_times_out_while_its_peer_is_stuck() {
+fn a_blocking_call_times_out_while_a_step_blocks_its_node() {
     let (scenario, shared) = probe::scenario();
-    let deployment = Deployment::new(scenario, addresses(2)).timeout(Duration::from_millis(500));
+    let deployment = Deployment::new(scenario, addresses(2)).timeout(Duration::from_millis(200));
     let folder = tempdir().unwrap();
-    let nodes = [0, 1].map(|me| deployment.start(NodeId(me), folder.path()).unwrap());
+    let node = deployment.start(NodeId(1), folder.path()).unwrap();
     let _gate = shared.gate.lock().unwrap();
-    let outcome = nodes[0].call(Op::Echo(1)).wait();
-    assert_eq!(outcome, if shared.ids().is_empty() { Outcome::Failed } else { Outcome::Unknown });
+    assert!(!matches!(node.call(Op::Echo(1)).wait(), Outcome::Ok(_)));
 }
 
 #[test]

@@ -48,6 +48,8 @@ fn the_register_waits_for_late_peers_and_survives_the_end_of_all_nodes() {
 #[test]
 fn a_client_of_paxos_retries_until_its_servers_start() {
     let deployment = deployment(paxos::scenarios().remove(0), 4);
+    // Each retry begins a new ballot, so a decision must fit between two.
+    let deployment = deployment.unit(Duration::from_millis(30));
     let folder = tempdir().unwrap();
     let [client] = start(&deployment, folder.path(), [3]);
     let write = client.call(seedbed::judge::object::register::Op::Write(1));

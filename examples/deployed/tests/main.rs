@@ -18,18 +18,18 @@ mod settings;
 mod whole_path;
 
 use std::net::{TcpListener, UdpSocket};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use seedbed::prelude::*;
 
-/// Addresses of loopback whose ports are free for TCP and for UDP.
+/// Addresses of loopback whose ports are free for TCP and for UDP. Some nodes start late, so their
+/// ports lie below those that the kernel hands out, and each process of tests has its own.
 fn addresses(count: usize) -> Vec<String> {
-    let bind = || {
-        let stream = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = stream.local_addr().unwrap();
-        UdpSocket::bind(address).ok().map(|_| (stream, address.to_string()))
-    };
-    let bound = Vec::from_iter(std::iter::repeat_with(bind).flatten().take(count));
-    bound.into_iter().map(|(_, address)| address).collect()
+    static TAKEN: AtomicU32 = AtomicU32::new(0);
+    let first = 10_000 + std::process::id() % 200 * 100;
+    let next = || format!("127.0.0.1:{}", first + TAKEN.fetch_add(1, Relaxed));
+    let is_free = |it: &String| TcpListener::bind(it).is_ok() && UdpSocket::bind(it).is_ok();
+    std::iter::repeat_with(next).filter(is_free).take(count).collect()
 }
 
 /// The scenario with this name.

@@ -98,8 +98,11 @@ fn scenario(processes: Processes) -> Scenario<Reusing> {
     let config = crate::register::scenario().config;
     let scenario = Scenario::with_config((config, processes)).clients(CLIENTS.into()).calls(2);
     let scenario = scenario.workload(|client| {
+        if client.id + client.number >= 2 {
+            return None;
+        }
         let node = if client.id == 0 { client.choose(2) as u8 } else { 0 };
-        (client.id + client.number < 2).then_some((NodeId(node), Op::Write(client.unique())))
+        Some((NodeId(node), Op::Write(client.unique())))
     });
     scenario.may_block().monitor(UNIQUE, BTreeMap::new(), |values, event| match event {
         Event::Sent(_, _, Msg::Record(_, new))
@@ -114,7 +117,8 @@ fn scenario(processes: Processes) -> Scenario<Reusing> {
 #[test]
 #[ignore = "slow"]
 fn a_node_may_use_its_own_processes_again_for_calls_that_do_not_overlap() {
-    let cancelling = |processes| scenario(processes).nodes(2).cancels(1);
+    // With three nodes, a query can miss the record of a cancelled write.
+    let cancelling = |processes| scenario(processes).nodes(3).cancels(1);
     let crashing = |processes| scenario(processes).nodes(2).crashes(1).torn(1).power_losses(1);
     cancelling(Processes::OwnedByNode).check().assert_holds();
     crashing(Processes::OwnedByNode).check().assert_holds();

@@ -72,6 +72,8 @@ fn what_only_makes_sense_in_a_small_world_is_refused() {
     let fixed = probe::scenario().0.adapt(|scenario| scenario.nodes(3));
     assert_refused(Deployment::new(fixed, addresses(2)), "it has 3 nodes, but got 2 addresses");
     assert_refused(Deployment::new(crate::lock::scenario(), addresses(2)), "at least 3 nodes");
+    let recipe = models_etcd::mutex::scenarios().remove(0);
+    assert_refused(Deployment::new(recipe, addresses(3)), "ids for only one short run");
 }
 
 #[test]

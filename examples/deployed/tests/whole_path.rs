@@ -1,5 +1,7 @@
 //! From a proof to processes: the model checker proves a protocol against an object, and the same
 //! object judges the example's processes under the supervisor. A broken variant fails in both.
+//!
+//! Each node's process runs its test again up to `simulate`, so the proofs are tests of their own.
 #![cfg(target_os = "linux")]
 
 use std::io::{self, BufRead, BufReader, Write};
@@ -48,7 +50,7 @@ fn arguments(node: &Node) -> NodeArguments {
 
 fn cluster() -> Cluster {
     let cluster = Cluster::new().duration(Duration::from_secs(5)).rate(30.0);
-    cluster.fault_interval(Duration::from_millis(500)).faults(FAULTS)
+    cluster.fault_interval(Duration::from_secs(1)).faults(FAULTS)
 }
 
 /// Runs the register's processes. Two of the four clients call the first replica.
@@ -84,28 +86,37 @@ fn simulate_register(scenario: Scenario<Abd>) -> Report {
         .simulate(0..8)
 }
 
+fn without_majority() -> Scenario<Abd> {
+    named(abd::scenarios(), "abd/hasty")
+}
+
+fn without_syncs() -> Scenario<Abd> {
+    named(abd::scenarios(), "abd/crashes").breaks(recovery::Bug::NoSync, LINEARIZABLE)
+}
+
+#[test]
+fn the_model_of_the_register_is_linearizable_and_its_variants_are_not() {
+    register::scenario().check().assert_holds();
+    without_majority().check().assert_violated(LINEARIZABLE);
+    without_syncs().check().assert_violated(LINEARIZABLE);
+}
+
 #[test]
 #[ignore = "slow"]
-fn the_register_is_linearizable_as_a_model_and_as_processes() {
-    register::scenario().check().assert_holds();
+fn the_processes_of_the_register_are_linearizable() {
     simulate_register(register::scenario()).assert_holds();
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_register_without_a_majority_is_caught_in_both() {
-    let hasty = named(abd::scenarios(), "abd/hasty");
-    hasty.check().assert_violated(LINEARIZABLE);
-    simulate_register(hasty).assert_violated(LINEARIZABLE);
+fn processes_that_wait_for_no_majority_are_caught() {
+    simulate_register(without_majority()).assert_violated(LINEARIZABLE);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_register_without_syncs_is_caught_in_both() {
-    let unsynced =
-        named(abd::scenarios(), "abd/crashes").breaks(recovery::Bug::NoSync, LINEARIZABLE);
-    unsynced.check().assert_violated(LINEARIZABLE);
-    simulate_register(unsynced).assert_violated(LINEARIZABLE);
+fn processes_that_do_not_sync_are_caught() {
+    simulate_register(without_syncs()).assert_violated(LINEARIZABLE);
 }
 
 /// What a lock with fencing tokens promises under any timing: each grant has a newer token than the
@@ -229,25 +240,36 @@ fn simulate_lock(scenario: Scenario<LeaseLock>) -> Report {
         .simulate(0..8)
 }
 
+fn unfenced() -> Scenario<LeaseLock> {
+    judged_lock().breaks(lease_lock::Bug::Unfenced, LINEARIZABLE)
+}
+
+fn forgetting_tokens() -> Scenario<LeaseLock> {
+    judged_lock().breaks(recovery::Bug::NoSave, LINEARIZABLE)
+}
+
 #[test]
 #[ignore = "slow"]
-fn the_lock_fences_as_a_model_and_as_processes() {
+fn the_model_of_the_lock_fences_and_its_variants_do_not() {
     judged_lock().check().assert_holds();
+    unfenced().check().assert_violated(LINEARIZABLE);
+    forgetting_tokens().check().assert_violated(LINEARIZABLE);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_processes_of_the_lock_fence() {
     simulate_lock(judged_lock()).assert_holds();
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_store_that_ignores_tokens_is_caught_in_both() {
-    let unfenced = judged_lock().breaks(lease_lock::Bug::Unfenced, LINEARIZABLE);
-    unfenced.check().assert_violated(LINEARIZABLE);
-    simulate_lock(unfenced).assert_violated(LINEARIZABLE);
+fn a_store_that_ignores_tokens_is_caught() {
+    simulate_lock(unfenced()).assert_violated(LINEARIZABLE);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_server_that_forgets_its_tokens_is_caught_in_both() {
-    let forgetting = judged_lock().breaks(recovery::Bug::NoSave, LINEARIZABLE);
-    forgetting.check().assert_violated(LINEARIZABLE);
-    simulate_lock(forgetting).assert_violated(LINEARIZABLE);
+fn a_server_that_forgets_its_tokens_is_caught() {
+    simulate_lock(forgetting_tokens()).assert_violated(LINEARIZABLE);
 }

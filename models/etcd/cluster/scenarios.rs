@@ -99,7 +99,6 @@ fn cluster(recipe: impl Recipe<Service = Member>, members: u32) -> Scenario<Node
                 config.distinct = true;
             })
         })
-        .when_deployed(|scenario| scenario.with(|config| config.service.retries = u8::MAX))
         .deployable()
 }
 

@@ -52,6 +52,8 @@ struct Pool {
     /// The next calls of those without an open call. The last one has ended a call last.
     idle: Vec<CallId>,
     busy: BTreeSet<ProcessId>,
+    /// The numbers with which new processes continue after unknown outcomes, as in a simulation.
+    next_numbers: Vec<u16>,
 }
 
 struct ReservationFile {
@@ -78,6 +80,14 @@ struct Reservation {
 /// The number of processes that each of so many nodes owns.
 pub(super) fn processes_per_node(nodes: u8) -> u16 {
     u16::MAX / u16::from(nodes)
+}
+
+/// The process of `node` with this index. The indices begin in the middle of the node's processes,
+/// because the clients of `serve` may have used the lowest ones.
+fn process(node: NodeId, nodes: u8, index: u16) -> ProcessId {
+    let count = u32::from(processes_per_node(nodes));
+    let rotated = ((u32::from(index) + count / 2) % count) as u16;
+    ProcessId(u16::from(node.0) + u16::from(nodes) * rotated)
 }
 
 fn file_name(node: NodeId) -> String {
@@ -119,11 +129,6 @@ impl CallIds {
                 )));
             }
         } else {
-            // Without this file, a disk is from `serve`, whose clients have the lowest processes.
-            let is_used = |name: String| Disk::exists(folder, &name);
-            if is_used(me.to_string()) || is_used(format!("{me}-clients")) {
-                file.saved.end = processes_per_node(nodes) / 2;
-            }
             file.saved.nodes = nodes;
             file.save().await?;
         }
@@ -151,11 +156,12 @@ impl CallIds {
                 file.amount = RESERVATION_MAX.min(2 * file.amount);
                 file.save().await?;
             }
-            let process = ProcessId(u16::from(self.me.0) + u16::from(file.saved.nodes) * file.next);
+            let process = process(self.me, file.saved.nodes, file.next);
             file.next += 1;
             if !file.saved.skipped.contains(&process) {
-                lock(&self.pool).busy.insert(process);
-                let call = CallId { process, number: 0 };
+                let mut pool = lock(&self.pool);
+                pool.busy.insert(process);
+                let call = CallId { process, number: pool.next_numbers.pop().unwrap_or(0) };
                 return Ok(Some(UniqueId { generation: file.saved.generation, call }));
             }
         }
@@ -167,11 +173,10 @@ impl CallIds {
         let CallId { process, number } = id.call;
         let mut pool = lock(&self.pool);
         pool.busy.remove(&process);
-        if is_known
-            && id.generation == pool.generation
-            && let Some(number) = number.checked_add(1)
-        {
-            pool.idle.push(CallId { process, number });
+        match number.checked_add(1).filter(|_| id.generation == pool.generation) {
+            Some(number) if is_known => pool.idle.push(CallId { process, number }),
+            Some(number) => pool.next_numbers.push(number),
+            None => {}
         }
     }
 
@@ -204,6 +209,7 @@ impl ReservationFile {
         self.next = 0;
         pool.generation = self.saved.generation;
         pool.idle.clear();
+        pool.next_numbers.clear();
     }
 
     async fn save(&mut self) -> io::Result<()> {

@@ -26,6 +26,7 @@ type ErasedOutcome = Outcome<Box<dyn Any + Send>>;
 /// A call, as its caller and the node's thread share it.
 #[derive(Default)]
 pub struct OpenCall {
+    deadline: Option<Instant>,
     progress: Mutex<Progress>,
     ended: Condvar,
     /// Notified when the caller cancels the call, and when it times out.
@@ -63,7 +64,14 @@ impl OpenCall {
     /// # Panics
     /// If the outcome has been taken before.
     pub fn wait(&self) -> ErasedOutcome {
-        let progress = self.ended.wait_while(lock(&self.progress), |it| it.stage != Stage::Ended);
+        let is_open = |progress: &mut Progress| progress.stage != Stage::Ended;
+        // A step of the protocol may block the node's thread beyond the deadline.
+        if let Some(deadline) = self.deadline {
+            let left = deadline.saturating_duration_since(Instant::now());
+            drop(self.ended.wait_timeout_while(lock(&self.progress), left, is_open));
+            self.abandon();
+        }
+        let progress = self.ended.wait_while(lock(&self.progress), is_open);
         let outcome = progress.expect("nobody panics while holding the lock").outcome.take();
         outcome.expect("the call has been awaited already")
     }
@@ -76,6 +84,10 @@ impl OpenCall {
 }
 
 impl OpenCall {
+    pub(super) fn new(deadline: Option<Instant>) -> OpenCall {
+        OpenCall { deadline, ..OpenCall::default() }
+    }
+
     /// Ends the call if it is at this stage, and returns whether it was.
     fn end_if(&self, stage: Stage, outcome: ErasedOutcome) -> bool {
         let mut progress = lock(&self.progress);
@@ -113,7 +125,6 @@ impl OpenCall {
 /// A call on its way to the node. If the node ends and drops it, the call ends too.
 pub(super) struct Submitted {
     pub(super) op: Box<dyn Erased>,
-    pub(super) deadline: Option<Instant>,
     pub(super) call: Arc<OpenCall>,
 }
 
@@ -135,10 +146,10 @@ pub(super) struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// Makes a call. The caller gets an outcome by the deadline, even if the node is stuck.
+    /// Makes a call. It times out at its deadline, even while the node waits for a save.
     pub(super) async fn run(self: Arc<Self>, submitted: Submitted) {
         let timeout = async {
-            if let Some(deadline) = submitted.deadline {
+            if let Some(deadline) = submitted.call.deadline {
                 let left = deadline.saturating_duration_since(Instant::now());
                 if !left.is_zero() {
                     sleep(left).await;

@@ -7,7 +7,8 @@
 //!
 //! A random *session* number identifies each process, and the first frames of a stream exchange
 //! these. A sender forgets what it has written to an earlier session of the receiver, which may
-//! have handled it. So a crash can lose messages, but can't duplicate any.
+//! have handled it. So a crash can lose messages, but can't duplicate any. A node greets all peers
+//! when it starts, so that they don't write to streams that a power loss has left half-open.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
@@ -71,6 +72,8 @@ struct Outgoing {
     queue: Mutex<Queue>,
     /// Notified when the queue has a new message.
     filled: Notify,
+    /// Notified when the receiver is known to have a new session.
+    restarted: Notify,
 }
 
 /// The unacknowledged messages of a link.
@@ -81,6 +84,8 @@ struct Queue {
     first: u64,
     /// The frames before this number have been written to a stream.
     written: u64,
+    /// How many chunks of `BATCH_BYTES` have been written. A long message needs many.
+    chunks: u64,
     bytes: usize,
     /// The receiver's session.
     session: Option<u64>,
@@ -97,6 +102,11 @@ struct Incoming {
 }
 
 impl Queue {
+    /// Whether the receiver has been greeted, and has all messages.
+    fn is_idle(&self) -> bool {
+        self.session.is_some() && self.frames.is_empty()
+    }
+
     /// Forgets the frames before this number.
     fn forget_until(&mut self, number: u64) {
         while self.first < number
@@ -202,10 +212,15 @@ impl FifoLinks {
     async fn keep_sending(self: Arc<Self>, to: NodeId) {
         let link = &self.outgoing[to.index()];
         loop {
-            while lock(&link.queue).frames.is_empty() {
+            while lock(&link.queue).is_idle() {
                 link.filled.notified().await;
             }
-            let _ = race(watch_progress(link), self.send_on_new_stream(to, link)).await;
+            let restarted = async {
+                link.restarted.notified().await;
+                Ok(())
+            };
+            let broken = race(restarted, watch_progress(link));
+            let _ = race(broken, self.send_on_new_stream(to, link)).await;
             sleep(RETRY_INTERVAL).await;
         }
     }
@@ -248,21 +263,24 @@ async fn write_messages(mut writer: OwnedWriteHalf, link: &Outgoing) -> io::Resu
         if batch.is_empty() {
             link.filled.notified().await;
         }
-        writer.write_all(&batch).await?;
+        for chunk in batch.chunks(BATCH_BYTES) {
+            writer.write_all(chunk).await?;
+            lock(&link.queue).chunks += u64::from(chunk.len() == BATCH_BYTES);
+        }
     }
 }
 
-/// Fails when a link has had messages for a while, and none was acknowledged. TCP itself would wait
+/// Fails when a link has had messages for a while, and has made no progress. TCP itself would wait
 /// for minutes, also after a partition has ended.
 async fn watch_progress(link: &Outgoing) -> io::Result<()> {
-    let oldest = || {
+    let progress = || {
         let queue = lock(&link.queue);
-        (!queue.frames.is_empty()).then_some(queue.first)
+        (!queue.is_idle()).then_some((queue.first, queue.chunks))
     };
     loop {
-        let before = oldest();
+        let before = progress();
         sleep(PATIENCE).await;
-        if before.is_some() && before == oldest() {
+        if before.is_some() && before == progress() {
             return Err(ErrorKind::TimedOut.into());
         }
     }
@@ -284,6 +302,10 @@ impl FifoLinks {
         let Some((VERSION, from, to, session)) = hello else { return Ok(()) };
         if to != self.peers.me || !self.peers.is_on(from, address.ip()) {
             return Ok(());
+        }
+        let outgoing = &self.outgoing[from.index()];
+        if lock(&outgoing.queue).session.is_some_and(|known| known != session) {
+            outgoing.restarted.notify_one();
         }
         let superseded = Arc::new(Notify::new());
         let link = &self.incoming[from.index()];

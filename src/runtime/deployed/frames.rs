@@ -42,6 +42,10 @@ pub(super) async fn accept(listener: &TcpListener, peers: &Peers) -> (TcpStream,
 pub(super) async fn connect(peers: &Peers, server: NodeId) -> io::Result<TcpStream> {
     let address = peers.address(server).ok_or(ErrorKind::NotFound)?;
     let stream = bound(SocketAddr::new(peers.own().ip(), 0))?.connect(address).await?;
+    // While nobody listens, this socket may get the server's port, and so connect to itself.
+    if stream.local_addr()? == address {
+        return Err(ErrorKind::ConnectionRefused.into());
+    }
     let _ = stream.set_nodelay(true);
     Ok(stream)
 }

@@ -94,9 +94,12 @@ impl RunningNode {
 
     /// Begins a call with an operation of the protocol.
     pub fn call(&self, op: Box<dyn Erased>, timeout: Duration) -> Arc<OpenCall> {
-        let call = Arc::new(OpenCall::default());
-        let deadline = Instant::now().checked_add(timeout);
-        let _ = self.commands.send(Command::Call(Submitted { op, deadline, call: call.clone() }));
+        let call = Arc::new(OpenCall::new(Instant::now().checked_add(timeout)));
+        let _ = self.commands.send(Command::Call(Submitted { op, call: call.clone() }));
+        // A command that is sent while the channel closes may stay in it.
+        if self.commands.is_closed() {
+            call.cancel();
+        }
         call
     }
 
@@ -171,7 +174,7 @@ async fn run(
     let nodes = instance.nodes();
     let capacity = settings.process_ids.unwrap_or(processes_per_node(nodes));
     // Only datagrams can be dropped when they are stale.
-    let may_reuse = settings.reuses_call_ids && (uses_datagrams(instance) || nodes == 1);
+    let may_reuse = settings.reuses_call_ids && uses_datagrams(instance);
     let ids = Arc::new(CallIds::open(folder, me, nodes, capacity, may_reuse).await?);
     let setup = Setup {
         instance,

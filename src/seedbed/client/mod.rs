@@ -120,6 +120,8 @@ where
 /// The part of [`scenario`] that is compiled once for all recipes of a service.
 fn on_nodes_of_their_own<S: Checkable>(config: Config<S>) -> Scenario<Node<S>> {
     let scenario = Scenario::with_config(config).attempts(Node::<S>::attempt);
+    // The identifier of a request has its call's number, but no process.
+    let scenario = scenario.never_deployed("a recipe's requests have ids for only one short run");
     scenario.servers(1).adapt(|scenario| {
         let Params { nodes, clients, faults, .. } = scenario.params.clone();
         let mut servers = scenario.server_count();

@@ -39,7 +39,7 @@ pub struct Config<S: Protocol> {
     /// How many times a client retransmits an unanswered request, with the same identifier.
     ///
     /// If the last retransmission is not answered either, the request times out. With 0, a client
-    /// sends a request once, and waits as long as the recipe specifies. `u8::MAX` is no limit.
+    /// sends a request once, and waits as long as the recipe specifies.
     #[doc(alias = "retransmissions")]
     pub resends: u8,
     /// Whether every request has a unique identifier. Set this for a service that deduplicates

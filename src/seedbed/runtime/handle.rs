@@ -33,7 +33,8 @@ impl<P: Protocol> Handle<P> {
     ///
     /// A call that has not ended within the deployment's timeout is cancelled, and its outcome is
     /// [`Unknown`](Outcome::Unknown). It is [`Failed`](Outcome::Failed) if the protocol has not
-    /// seen the call, because it was still queued or the node had ended.
+    /// seen the call, because it was still queued or the node had ended. An awaited call times out
+    /// only between two steps of the protocol, or while a step waits for a save.
     ///
     /// Calls that overlap have different processes, and a process makes no further call after an
     /// unknown outcome. The items of a streamed response are dropped.

@@ -53,6 +53,12 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
+    /// Makes a `Deployment` refuse the scenario for this reason.
+    pub(crate) fn never_deployed(mut self, reason: &'static str) -> Self {
+        self.declare().never_deployed = Some(reason);
+        self
+    }
+
     /// A change of this scenario as a change of a draft.
     pub(super) fn erased_change(change: impl Fn(Self) -> Self + Send + Sync + 'static) -> Adapt {
         Arc::new(move |draft| {

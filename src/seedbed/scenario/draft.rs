@@ -53,6 +53,8 @@ pub(super) struct Declared {
     pub adapt: Vec<Adapt>,
     pub when_deployed: Vec<Adapt>,
     pub reuses_call_ids: bool,
+    /// Why a `Deployment` refuses the scenario, if it always does.
+    pub never_deployed: Option<&'static str>,
     pub last_changes: Vec<LastChange>,
     pub final_calls: Option<FinalCalls>,
     pub schedule: Schedule,
@@ -102,6 +104,7 @@ impl Declared {
             adapt: Vec::new(),
             when_deployed: Vec::new(),
             reuses_call_ids: false,
+            never_deployed: None,
             last_changes: Vec::new(),
             final_calls: None,
             schedule: Schedule::default(),

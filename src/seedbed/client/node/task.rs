@@ -155,8 +155,7 @@ impl<S: Protocol> Task<S> {
         if self.resent == ctx.config.resends {
             return false;
         }
-        // The count wraps before `u8::MAX`, which therefore is no limit.
-        self.resent = self.resent % (u8::MAX - 1) + 1;
+        self.resent += 1;
         self.send(ctx);
         true
     }

@@ -45,6 +45,9 @@ impl DeployedWorld {
         let fields = draft.fields();
         let mut params = fields.params.clone();
         let declared = Declared::edit(fields.declared);
+        if let Some(reason) = declared.never_deployed {
+            return Err(reason.to_owned());
+        }
         // With many nodes, the group of renamings is large, and no deployment needs it.
         declared.last_changes.push(Arc::new(|draft| {
             Declared::edit(draft.fields().declared).symmetry = None;
