@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::cluster::Cluster;
-use super::run::Run;
+use super::run::{Run, is_update};
 use crate::harness::random::Random;
 use crate::harness::verdict::Verdict;
 
@@ -23,11 +23,6 @@ pub use seedbed_judge::object::Object as SequentialObject;
 /// The models by which the own object of `cluster` is judged.
 pub(super) fn models(cluster: &Cluster) -> Vec<&str> {
     cluster.model.as_deref().unwrap_or("linearizable").split(',').map(str::trim).collect()
-}
-
-/// Whether `request` is one of an own object, and not read-only.
-pub(super) fn is_update(request: &Value) -> bool {
-    request["is_update"] == true
 }
 
 /// The source of the random choices for one call.

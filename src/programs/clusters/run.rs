@@ -296,6 +296,11 @@ impl Event {
     }
 }
 
+/// Whether `request` is one of an own object, and not read-only.
+pub fn is_update(request: &Value) -> bool {
+    request["is_update"] == true
+}
+
 impl Call {
     /// The name of the call's operation, which is the field `f` of its request.
     pub fn function(&self) -> &str {
@@ -356,7 +361,7 @@ impl Call {
 
     /// Whether this call [writes](Self::writes), or updates the test's own object.
     pub fn updates(&self) -> bool {
-        self.writes() || super::own_object::is_update(&self.request)
+        self.writes() || is_update(&self.request)
     }
 
     pub fn last_time(&self) -> Time {

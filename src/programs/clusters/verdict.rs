@@ -179,7 +179,10 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
-    if run.are_servers_unheard && !has_only_invariants {
+    // A client with its own history may have recorded it in any way.
+    let has_only_histories = test.cluster.object.is_some()
+        && test.cluster.clients().all(|client| !test.cluster.is_driven(client));
+    if run.are_servers_unheard && !has_only_histories && !has_only_invariants {
         let reason = if test.cluster.has_only_script() {
             "no server answers the script"
         } else if test.cluster.object.is_some() {
@@ -194,7 +197,7 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     // A final update of an own object has met no fault, so it is no evidence.
     let counts = |call: &&Call| test.own_object().is_none() || !call.is_final();
     if test.own_object().is_some() {
-        let is_update = |call: &Call| super::own_object::is_update(&call.request);
+        let is_update = |call: &Call| super::run::is_update(&call.request);
         if run.calls.iter().any(is_update) && !successes().filter(counts).any(is_update) {
             return Some(Verdict::vacuous(
                 Skip::TypeNeverSucceeds,

@@ -9,7 +9,8 @@ use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
-use super::own_object::{self, OwnObject};
+use super::own_object::OwnObject;
+use super::run::is_update;
 use crate::harness::front_end::Setting;
 use crate::harness::settings::Settings;
 
@@ -288,7 +289,7 @@ impl Workload {
     /// whose update succeeds repeats those reads once more, so that a lost update shows.
     fn final_rounds_of_own_object(&self, made: &[&Value]) -> Vec<Round> {
         let (updates, reads): (Vec<&Value>, Vec<&Value>) =
-            made.iter().rev().partition(|request| own_object::is_update(request));
+            made.iter().rev().partition(|request| is_update(request));
         let as_final = |request: &Value| {
             let mut request = request.clone();
             request["final"] = true.into();
