@@ -111,12 +111,13 @@ fn lines_are_short() {
 
 /// The files in `src` that may be generic over protocols. All other modules refer to a protocol's
 /// values by number.
-const TYPED: [&str; 8] = [
+const TYPED: [&str; 9] = [
     "src/seedbed/library",
     "src/engine/protocol",
     "src/engine/released/effect.rs",
     "src/seedbed/scenario",
     "src/seedbed/client",
+    "src/seedbed/runtime",
     "src/seedbed/prelude.rs",
     "src/seedbed/testing/single.rs",
     "src/seedbed/testing/directed.rs",

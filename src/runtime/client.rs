@@ -11,8 +11,8 @@ use tokio::sync::mpsc::{self, UnboundedSender};
 use crate::protocol::{CallId, Chance, Chooser, NodeId, Outcome, ProcessId};
 use crate::world::{Caller, Op, Ret};
 
-use super::deployed::names::ProcessNames;
 use super::inbox::{Answer, Arrival, Request};
+use super::names::ProcessNames;
 use super::platform::sleep;
 use super::tables::{Held, Tables};
 use super::time::{UNIT, between};

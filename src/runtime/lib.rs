@@ -6,17 +6,22 @@
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic on a closed pipe")]
 
 // A node, which is the same on madsim and on a real machine.
+mod call_ids;
 #[cfg_attr(not(madsim), allow(dead_code, reason = "only tests on madsim use some parts"))]
 mod client;
 mod disk;
+mod fifo;
+mod frames;
 #[cfg_attr(not(madsim), allow(dead_code, reason = "only tests on madsim use some parts"))]
 mod inbox;
+mod names;
 mod node;
 mod observer;
 mod peers;
 mod platform;
 mod socket;
 mod tables;
+mod tcp;
 mod time;
 mod timers;
 mod transport;

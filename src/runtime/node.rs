@@ -20,8 +20,8 @@ use crate::world::{
     State, StepContext, StepEffect, Timer, TransitionKind, Words,
 };
 
+use super::call_ids::CallIds;
 use super::client::ClientPort;
-use super::deployed::call_ids::CallIds;
 use super::disk::Disk;
 use super::inbox::{Answer, Arrival, Inbox, Message, Request};
 use super::observer::Observer;

@@ -6,6 +6,7 @@
 //! nothing of madsim is used, and a build with `--cfg madsim` can deploy nodes too.
 
 use std::future::poll_fn;
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::path::Path;
@@ -25,6 +26,11 @@ fn is_simulated() -> bool {
 
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("nobody panics while holding the lock")
+}
+
+/// A number that differs from one process to the next.
+pub(super) fn random_number() -> u64 {
+    RandomState::new().hash_one(std::time::SystemTime::now())
 }
 
 /// A task, which goes on if this is dropped.

@@ -21,8 +21,8 @@ use crate::world::{
 };
 
 use super::client::ClientPort;
-use super::deployed::names::ProcessNames;
 use super::disk::Disk;
+use super::names::ProcessNames;
 use super::platform::{File, SYNCED_FOLDERS};
 use super::tables::Held;
 use super::wire::{decode, encode};

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use crate::protocol::NodeId;
 use crate::world::{Model, Msg};
 
-use super::deployed::fifo::FifoLinks;
-use super::deployed::tcp::Streams;
+use super::fifo::FifoLinks;
 use super::inbox::{Arrival, Inbox, Message};
 use super::peers::Peers;
 use super::platform::Task;
 use super::socket::{Datagram, Socket};
+use super::tcp::Streams;
 use super::wire::encode_msg;
 
 /// A node's bound socket.

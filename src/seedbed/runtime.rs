@@ -9,7 +9,7 @@
 //!
 //! # Refinement
 //!
-//! On madsim, the nodes of the runtime log the model's actions, in the order in which steps *begin*.
+//! On madsim, the runtime logs the model's actions, in the order in which steps *begin*.
 //! In the runtime a step takes time: its effects happen one by one, interleaved with the steps of
 //! other nodes. In the model they are atomic. The two agree, because nothing can depend on an
 //! effect that has not happened yet: the path on which all effects happen at the beginning of their
@@ -23,11 +23,11 @@
 //!
 //! | in the protocol | on a real machine |
 //! |---|---|
-//! | a message on an unordered link | one UDP datagram of at most 65,507 bytes, encoded with postcard |
+//! | a message on an unordered link | one UDP datagram of at most 65,507 bytes, in postcard |
 //! | a message on a FIFO link or a connection | a frame of at most 16 MiB in a TCP stream |
-//! | `ctx.now()` | the units since this node has started; under [`serve`], 0 if the scenario has no clocks |
+//! | `ctx.now()` | the units since this node's start; under [`serve`], 0 without clocks |
 //! | `ctx.save` | a write to one of two alternating files, with a sequence number and a checksum |
-//! | `ctx.sync` | a sync of that file; if the small world has no `power_losses`, every save is synced |
+//! | `ctx.sync` | a sync of that file; without `power_losses`, every save is synced |
 //! | `boot` | reads the intact save with the highest sequence number, and syncs it |
 //!
 //! The runtime assumes that datagrams may be lost, delayed and reordered, but are never duplicated

@@ -3,15 +3,10 @@
 //! The public items are for `seedbed::runtime::Deployment`, which gives them the protocol's types.
 
 mod boots;
-pub(super) mod call_ids;
 mod calls;
-pub(super) mod fifo;
 mod files;
-mod frames;
-pub(super) mod names;
 mod running;
 pub(super) mod serve;
-pub(super) mod tcp;
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -23,24 +18,24 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use crate::protocol::Circumstances;
 use crate::world::{Instance, Links};
 
+use super::call_ids::{self, CallIds};
 use super::client::{self, ClientPort};
+use super::fifo::{self, FifoLinks};
 use super::inbox::{self, Arrival, Inbox, Tell};
 use super::node::{self, Deployed, NodeContext};
 use super::observer::Unobserved;
 use super::peers::{self, Peers};
 use super::platform::{self, Task};
 use super::tables::{self, Tables};
+use super::tcp::Streams;
 use super::time::{self, Clock};
 use super::transport::Transport;
-use super::{disk, wire};
+use super::{disk, names, wire};
 
 use boots::Boot;
-use call_ids::CallIds;
 pub use calls::OpenCall;
-use fifo::FifoLinks;
 use files::Directory;
 pub use running::{NodeSettings, RunningNode};
-use tcp::Streams;
 
 /// The length of a unit of time, unless a deployment sets another.
 pub const USUAL_UNIT: Duration = Duration::from_millis(10);
@@ -72,8 +67,7 @@ struct BoundNode {
 impl Setup<'_> {
     /// Binds the node's address, and opens its files in a folder that exists.
     async fn bind(self) -> io::Result<BoundNode> {
-        let Setup { instance, peers, folder, seed, clock, syncs_each_save, ids, tell, tells_steps } =
-            self;
+        let Setup { instance, peers, folder, ids, tell, tells_steps, .. } = self;
         let me = peers.me;
         let address = peers.own();
         let tables = Tables::new(instance.machine.without_audit());
@@ -87,10 +81,10 @@ impl Setup<'_> {
             instance: Arc::clone(instance),
             me,
             dir: folder.to_owned(),
-            seed,
-            clock,
+            seed: self.seed,
+            clock: self.clock,
             skew: 0,
-            syncs_each_save,
+            syncs_each_save: self.syncs_each_save,
             timers: None,
             fifo_faults: None,
             log: Arc::new(Unobserved),

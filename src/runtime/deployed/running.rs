@@ -1,7 +1,6 @@
 //! A node on a thread of its own, which a program starts, calls and stops.
 
 use std::fs::{File, TryLockError};
-use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -20,7 +19,7 @@ use super::call_ids::{CallIds, processes_per_node};
 use super::calls::{Dispatcher, OpenCall, Submitted};
 use super::inbox::Arrival;
 use super::peers::Peers;
-use super::platform::{Task, race, sleep};
+use super::platform::{Task, race, random_number, sleep};
 use super::time::Clock;
 use super::{Setup, Transport, executor, make_folder, require_deployable, uses_datagrams};
 
@@ -235,9 +234,4 @@ fn lock_folder(folder: &Path, me: NodeId) -> io::Result<File> {
         // Not every file system has locks.
         Ok(()) | Err(TryLockError::Error(_)) => Ok(file),
     }
-}
-
-/// A number that differs from one process to the next.
-pub(super) fn random_number() -> u64 {
-    RandomState::new().hash_one(std::time::SystemTime::now())
 }

@@ -29,7 +29,7 @@ use super::wire::{decode, encode};
 const RESERVATION_MAX: u16 = 64;
 
 /// The identifiers of one node.
-pub(in super::super) struct CallIds {
+pub(super) struct CallIds {
     me: NodeId,
     /// The number of processes in a generation.
     capacity: u16,
@@ -181,7 +181,7 @@ impl CallIds {
     }
 
     /// Makes the node's epoch at least `epoch`, durably, and returns it.
-    pub(in super::super) async fn raise_epoch(&self, epoch: u64) -> io::Result<u64> {
+    pub(super) async fn raise_epoch(&self, epoch: u64) -> io::Result<u64> {
         let mut file = self.file.lock().await;
         if epoch > file.saved.epoch {
             file.saved.epoch = epoch;

@@ -26,8 +26,7 @@ use crate::protocol::NodeId;
 use super::frames::{self, frame, read_frame};
 use super::inbox::{Arrival, Inbox, Message};
 use super::peers::Peers;
-use super::platform::{Task, lock, race, sleep};
-use super::running::random_number;
+use super::platform::{Task, lock, race, random_number, sleep};
 use super::wire::{decode, encode};
 
 /// The version of the format, in the first frame. The streams of connections have 1 there.
@@ -55,7 +54,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A node's listening socket, and its links to and from each node.
-pub(in super::super) struct FifoLinks {
+pub(super) struct FifoLinks {
     peers: Arc<Peers>,
     inbox: Arc<Inbox>,
     session: u64,
@@ -165,7 +164,7 @@ impl FifoLinks {
     ///
     /// # Errors
     /// If the link can neither keep nor drop it.
-    pub(in super::super) fn send(&self, to: NodeId, msg: &[u8]) -> io::Result<()> {
+    pub(super) fn send(&self, to: NodeId, msg: &[u8]) -> io::Result<()> {
         let frame = frame(msg);
         let link = &self.outgoing[to.index()];
         let mut queue = lock(&link.queue);

@@ -16,7 +16,7 @@ use super::disk::Disk;
 use super::wire::{decode, encode};
 
 /// The names of the clients that call a node.
-pub(in super::super) struct ProcessNames {
+pub(super) struct ProcessNames {
     /// The number of clients of the whole world.
     clients: u16,
     first: u16,
@@ -30,7 +30,7 @@ impl ProcessNames {
     ///
     /// # Errors
     /// If the disk can't be used, or all names are used up.
-    pub(in super::super) async fn open(
+    pub(super) async fn open(
         dir: &Path,
         node: NodeId,
         clients: u16,
@@ -51,12 +51,12 @@ impl ProcessNames {
     }
 
     /// The process as which a client begins.
-    pub(in super::super) fn first(&self, client: u16) -> ProcessId {
+    pub(super) fn first(&self, client: u16) -> ProcessId {
         ProcessId(client + self.clients * self.first)
     }
 
     /// Makes the name of a process durable. Only then may it call.
-    pub(in super::super) async fn begin(&self, process: ProcessId) -> io::Result<()> {
+    pub(super) async fn begin(&self, process: ProcessId) -> io::Result<()> {
         let generation = process.0 / self.clients;
         let (last, disk) = &mut *self.last.lock().await;
         if generation > *last {

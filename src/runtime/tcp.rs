@@ -34,7 +34,7 @@ const QUEUE_MAX: usize = 1 << 16;
 type Key = (NodeId, u64);
 
 /// A node's listening socket and its streams.
-pub(in super::super) struct Streams {
+pub(super) struct Streams {
     peers: Arc<Peers>,
     inbox: Arc<Inbox>,
     /// The open connections. Removing one shuts its stream down, after what is queued.
@@ -69,13 +69,7 @@ impl Streams {
     }
 
     /// Queues a packet, which is encoded as `bytes`. It is lost if its stream has ended.
-    pub(in super::super) fn send(
-        self: &Arc<Self>,
-        model: &dyn Model,
-        to: NodeId,
-        packet: Msg,
-        bytes: &[u8],
-    ) {
+    pub(super) fn send(self: &Arc<Self>, model: &dyn Model, to: NodeId, packet: Msg, bytes: &[u8]) {
         let lane = model.lane(packet);
         if lane.kind == PacketKind::Syn {
             let (connection, queue) = self.register(model, to, packet);
