@@ -25,7 +25,7 @@
 //! configuration shows that two writers do choose the same sequence number.
 //!
 //! A deployed node may use a process again after an unknown outcome: it persists its own record
-//! before it sends any, so its next write has a higher number. Writes fail after the number 2³² - 1.
+//! before it sends any, so its next write has a higher number. Writes fail after number 2³² - 1.
 
 mod words;
 pub mod yardstick;
