@@ -178,20 +178,34 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
             format!("the final {} of {} fails", call.function(), test.cluster.name_of(call.client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
-    let has_only_invariants = test.cluster.has_only_script() && !test.invariants.is_empty();
+    let unheard = unheard_servers(test, run);
+    let unsuccessful = unsuccessful_operation(test, run);
+    if test.cluster.object.is_some() { unsuccessful.or(unheard) } else { unheard.or(unsuccessful) }
+}
+
+/// The verdict *vacuous* if the clients or the script of a run have had no answer from a server.
+fn unheard_servers(test: &Test, run: &Run) -> Option<Verdict> {
+    let cluster = &test.cluster;
+    let has_only_invariants = cluster.has_only_script() && !test.invariants.is_empty();
     // A client with its own history may have recorded it in any way.
-    let has_only_histories = test.cluster.object.is_some()
-        && test.cluster.clients().all(|client| !test.cluster.is_driven(client));
-    if run.are_servers_unheard && !has_only_histories && !has_only_invariants {
-        let reason = if test.cluster.has_only_script() {
-            "no server answers the script"
-        } else if test.cluster.object.is_some() {
-            "calls succeed, but no server has answered a client"
-        } else {
-            "calls succeed, but no server has answered a client since its last start"
-        };
-        return Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason));
+    let has_only_histories =
+        cluster.object.is_some() && cluster.clients().all(|client| !cluster.is_driven(client));
+    if !run.are_servers_unheard || has_only_histories || has_only_invariants {
+        return None;
     }
+    let reason = if cluster.has_only_script() {
+        "no server answers the script"
+    } else if cluster.object.is_some() {
+        "calls succeed, but no server has answered a client"
+    } else {
+        "calls succeed, but no server has answered a client since its last start"
+    };
+    Some(Verdict::vacuous(Skip::NoRequestSucceeds, reason))
+}
+
+/// The verdict *vacuous* if some operation of a run never succeeds.
+fn unsuccessful_operation(test: &Test, run: &Run) -> Option<Verdict> {
+    let successes = || run.calls.iter().filter(|call| call.has_succeeded());
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();
     let mut functions: BTreeSet<_> = by_insertion(of_workload);
     // A final update of an own object has met no fault, so it is no evidence.
