@@ -27,6 +27,8 @@ REEXPORTED_CRATES = {"seedbed::judge": "seedbed_judge"}
 
 # rustdoc leaves an item's path as the address if it has no pages of the item's crate, or none yet.
 UNRESOLVED = re.compile(r'<a href="\w+(?:::\w+)*(?:\(\)|!)?(?:#[\w-]*)?">')
+# If rustdoc finds the engine's pages, it may link to an item's private module there.
+IN_ENGINE = re.compile(r'<a ([^>]*)href="((?:\.\./)+seedbed_engine/[^"#]*)[^"]*"')
 IMPLEMENTORS = re.compile(r'<script src="([./]*trait\.impl/[^"]*)" async></script>')
 
 
@@ -72,7 +74,10 @@ def without_dead_links(page: str, folder: Path) -> str:
     ''
     >>> without_dead_links('<a id="all-types" href="all.html">', Path("none"))
     '<a id="all-types" href="../all.html">'
+    >>> without_dead_links('<a class="type" href="../seedbed_engine/a.html">', Path("none"))
+    '<a class="type" >'
     """
+    page = IN_ENGINE.sub(lambda it: it[0] if (folder / it[2]).is_file() else f"<a {it[1]}", page)
     # A trait has no such script unless another crate implements it.
     page = IMPLEMENTORS.sub(lambda tag: tag[0] if (folder / tag[1]).is_file() else "", page)
     # A crate that is inlined as a module has no list of its own items.
