@@ -189,8 +189,8 @@ pub trait Object: Clone + Debug + Send + Sync + 'static {
     fn apply(&self, state: &mut Self::State, op: &Self::Op) -> Self::Ret;
 
     /// All states in which a nondeterministic operation may leave the object, if it gives the
-    /// response `ret`. They are none if that response is illegal. Without a `ret`, they are those
-    /// of all responses, and at least one.
+    /// response `ret`. The list is empty if that response is illegal. Without a `ret`, it has the
+    /// states of all responses, and at least one.
     ///
     /// The default, `None`, says that [`apply`](Object::apply) has the only outcome. An operation
     /// must give `None` either in all states or in none. Linearizability and sequential consistency
