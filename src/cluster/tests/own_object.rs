@@ -228,6 +228,17 @@ fn an_unknown_model_is_refused() {
     service(Hall(SEATS), true).model("linearisable").simulate(0..1).assert_holds();
 }
 
+#[test]
+#[should_panic = "there is nothing to choose from (with seed 3)"]
+fn a_panic_of_the_generator_names_its_seed() {
+    short()
+        .servers(["s1"], PORT, async |node| box_office(node, true).await)
+        .history_of(Hall(SEATS), |choices| Request::Holder { seat: choices.below(0) })
+        .clients(1, async |mut client| while client.next().await.is_some() {})
+        .simulate(3..4)
+        .assert_holds();
+}
+
 /// How a register is broken after a restart.
 #[derive(Clone, Copy, PartialEq)]
 enum Damage {

@@ -1,6 +1,8 @@
 //! Runs the seeds of a test on all cores, until its kind has seen enough.
 
+use std::any::Any;
 use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
 use seedbed_support::in_order::in_order;
@@ -59,6 +61,16 @@ struct SeedResult<T: Test> {
     totals: Totals<T::Statistics>,
 }
 
+/// Repeats a `panic` with the `seed` in its message. A test's object and its generator of calls run
+/// in the test's own process, so their panics leave no trace.
+fn panic_with_seed(panic: Box<dyn Any + Send>, seed: u64) -> ! {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    match text.or(panic.downcast_ref::<&str>().copied()) {
+        Some(text) => panic!("{text} (with seed {seed})"),
+        None => resume_unwind(panic),
+    }
+}
+
 /// Runs a seed `runs` times and compares the runs. By default, only a failing seed runs twice.
 fn run_seed<T: Test>(
     test: &T,
@@ -66,7 +78,8 @@ fn run_seed<T: Test>(
     seed: u64,
     runs: Option<u32>,
 ) -> Result<SeedResult<T>, String> {
-    let trace = test.run_seed(programs, seed)?;
+    let trace = catch_unwind(AssertUnwindSafe(|| test.run_seed(programs, seed)))
+        .unwrap_or_else(|panic| panic_with_seed(panic, seed))?;
     let mut difference = None;
     for _ in 1..runs.unwrap_or(if trace.property().is_some() { 2 } else { 1 }) {
         if trace.is_repeatable(test) && difference.is_none() {
