@@ -20,7 +20,8 @@ const HAS_OVERLAP: &str = "(() => { \
         other => one.left < other.right && other.left < one.right \
             && one.top + 1 < other.bottom && other.top + 1 < one.bottom)); })()";
 
-/// Exports the page of the trace. Its servers also have many unusual lines at one time.
+/// Exports the page of the trace. Its servers also have many unusual lines at one time, and one
+/// replica has kept the lost value.
 fn page_in(folder: &Path) -> PathBuf {
     let mut file: Value =
         serde_json::from_str(include_str!("traces/pysyncobj-lost-write.json")).expect("it is JSON");
@@ -31,6 +32,9 @@ fn page_in(folder: &Path) -> PathBuf {
         |index: u64| json!({ "time": 11_000_000 + 300_000 * index, "node": 1, "text": MARKUP });
     logs.extend((0..8).map(line));
     run["unusual_logs"] = json!(Vec::from_iter(first..first + 8));
+    let calls = run["calls"].as_array_mut().expect("a run has calls");
+    let read = calls.iter_mut().find(|call| call["request"]["final"] == true);
+    read.expect("c1 has a final read")["end"]["response"]["value"] = json!([78]);
     let trace = folder.join("trace.json");
     let page = folder.join("page.html");
     std::fs::write(&trace, file.to_string()).expect("it can be written");
@@ -50,6 +54,8 @@ fn reads_the_page(browser: &mut Browser, page: &Path) -> Result<(), String> {
     {
         browser.sees("the lost value", &format!("{opening}.includes({})", json!(text)))?;
     }
+    let divergence = json!("78 is in the final reads of c1.");
+    browser.sees("the replica with the value", &format!("{opening}.includes({divergence})"))?;
     browser.sees("both moments", &format!("{} === 2", count(".moment")))?;
     browser.sees("both leaders", &format!("{} === 2", count("rect.leader")))?;
     browser.sees("binary traffic", &format!("{} >= 4", count("path.delivered")))?;
