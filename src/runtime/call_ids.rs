@@ -17,6 +17,7 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
 
 use crate::protocol::{CallId, NodeId, ProcessId};
 
@@ -35,6 +36,8 @@ pub(super) struct CallIds {
     capacity: u16,
     may_reuse: bool,
     pool: Mutex<Pool>,
+    /// Notified when a call has given its identifier back.
+    given_back: Notify,
     file: tokio::sync::Mutex<ReservationFile>,
 }
 
@@ -134,15 +137,31 @@ impl CallIds {
         }
         file.next = file.saved.end;
         let pool = Pool { generation: file.saved.generation, ..Pool::default() };
-        Ok(CallIds { me, capacity, may_reuse, pool: Mutex::new(pool), file: file.into() })
+        let given_back = Notify::new();
+        Ok(CallIds { me, capacity, may_reuse, pool: pool.into(), given_back, file: file.into() })
     }
 
-    /// The identifier for a new call; `None` if all are used, and none may be used again. Fewer
-    /// calls than `capacity` must be open.
+    /// The identifier for a new call; `None` if all processes have retired, and none may be used
+    /// again. If only busy ones are left, this waits for one of them. Fewer calls than `capacity`
+    /// must be open.
     pub(super) async fn take(&self) -> io::Result<Option<UniqueId>> {
-        if let Some(id) = lock(&self.pool).take_idle() {
-            return Ok(Some(id));
+        loop {
+            let given_back = self.given_back.notified();
+            if let Some(id) = lock(&self.pool).take_idle() {
+                return Ok(Some(id));
+            }
+            if let Some(id) = self.take_new().await? {
+                return Ok(Some(id));
+            }
+            if lock(&self.pool).is_empty() {
+                return Ok(None);
+            }
+            given_back.await;
         }
+    }
+
+    /// The first identifier of a new process, if one is left.
+    async fn take_new(&self) -> io::Result<Option<UniqueId>> {
         let mut file = self.file.lock().await;
         loop {
             if file.next >= self.capacity {
@@ -178,6 +197,7 @@ impl CallIds {
             Some(number) => pool.next_numbers.push(number),
             None => {}
         }
+        self.given_back.notify_waiters();
     }
 
     /// Makes the node's epoch at least `epoch`, durably, and returns it.
@@ -192,6 +212,10 @@ impl CallIds {
 }
 
 impl Pool {
+    fn is_empty(&self) -> bool {
+        self.idle.is_empty() && self.busy.is_empty()
+    }
+
     fn take_idle(&mut self) -> Option<UniqueId> {
         let call = self.idle.pop()?;
         self.busy.insert(call.process);

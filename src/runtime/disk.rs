@@ -103,16 +103,17 @@ impl Disk {
         let digest = digest(self.number, Some(types), bytes);
         let record = encode(&(self.number, digest, types, bytes));
         let bytes = [&FORMAT[..], &record[..]].concat();
-        self.written = Some(File::write(&self.files[self.next], bytes).await?);
+        let path = &self.files[self.next];
+        self.written = Some(File::write(path, bytes).await.map_err(|error| at(path, &error))?);
         Ok(())
     }
 
     /// Makes the last save durable.
     pub(super) async fn sync(&mut self) -> io::Result<()> {
         let Some(file) = self.written.take() else { return Ok(()) };
-        file.sync().await?;
+        file.sync().await.map_err(|error| at(&self.files[self.next], &error))?;
         if !std::mem::replace(&mut self.listed[self.next], true) {
-            platform::sync_folder(&self.dir).await?;
+            platform::sync_folder(&self.dir).await.map_err(|error| at(&self.dir, &error))?;
         }
         self.next = 1 - self.next;
         Ok(())
@@ -160,7 +161,9 @@ impl Saved {
                 }
                 difference(then, &now)
             }
-            (None, Some(then)) => format!("the disk was saved as {then}"),
+            (None, Some(then)) => {
+                format!("the disk was saved as {}", then.trim_start_matches(": "))
+            }
             (None, None) => "the saved bytes can't be decoded as the current type".to_owned(),
         };
         let advice = "restore the old types, or start with an empty folder";
@@ -171,6 +174,11 @@ impl Saved {
 /// The files of a disk.
 fn files(dir: &Path, name: &str) -> [PathBuf; 2] {
     ["even", "odd"].map(|turn| dir.join(format!("{name}.{turn}")))
+}
+
+/// An error of the operating system, with the path that it concerns.
+fn at(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
 fn refused(file: &Path, reason: &dyn Display) -> io::Error {

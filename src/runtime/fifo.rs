@@ -25,7 +25,7 @@ use crate::protocol::NodeId;
 
 use super::frames::{self, frame, read_frame};
 use super::inbox::{Arrival, Inbox, Message};
-use super::peers::Peers;
+use super::peers::{Peers, Recipient};
 use super::platform::{Task, lock, race, random_number, sleep};
 use super::wire::{decode, encode};
 
@@ -88,6 +88,8 @@ struct Queue {
     bytes: usize,
     /// The receiver's session.
     session: Option<u64>,
+    /// Whether the link has been full since it was last empty.
+    has_been_full: bool,
 }
 
 #[derive(Default)]
@@ -116,6 +118,7 @@ impl Queue {
         }
         if self.frames.is_empty() {
             self.frames.shrink_to(1024);
+            self.has_been_full = false;
         }
     }
 
@@ -180,6 +183,13 @@ impl FifoLinks {
         queue.bytes += frame.len() + OVERHEAD;
         queue.frames.push_back(frame);
         link.filled.notify_one();
+        if queue.bytes >= FULL_BYTES && !std::mem::replace(&mut queue.has_been_full, true) {
+            let consequence = if self.may_lose { "new ones are dropped" } else { "calls wait" };
+            (self.inbox.tell)(&format!(
+                "{to} has not acknowledged {} MiB of messages, so {consequence}",
+                FULL_BYTES >> 20
+            ));
+        }
         Ok(())
     }
 
@@ -227,7 +237,8 @@ impl FifoLinks {
     /// Opens a stream, and uses it until it fails.
     async fn send_on_new_stream(&self, to: NodeId, link: &Outgoing) -> io::Result<()> {
         let mut stream = frames::connect(&self.peers, to).await?;
-        stream.write_all(&frame(&encode(&(VERSION, self.peers.me, to, self.session)))).await?;
+        let hello = (VERSION, self.peers.me, self.peers.recipient(to), self.session);
+        stream.write_all(&frame(&encode(&hello))).await?;
         let session = stream.read_u64_le().await?;
         {
             let mut queue = lock(&link.queue);
@@ -297,9 +308,9 @@ impl FifoLinks {
 
     /// Reads a stream if it comes from a node, until that node opens another one.
     async fn serve(&self, mut stream: TcpStream, address: SocketAddr) -> io::Result<()> {
-        let hello = decode::<(u8, NodeId, NodeId, u64)>(&read_frame(&mut stream).await?);
-        let Some((VERSION, from, to, session)) = hello else { return Ok(()) };
-        if to != self.peers.me || !self.peers.is_on(from, address.ip()) {
+        let hello = decode::<(u8, NodeId, Recipient, u64)>(&read_frame(&mut stream).await?);
+        let Some((VERSION, from, recipient, session)) = hello else { return Ok(()) };
+        if !self.peers.is_on(from, address.ip()) || !self.peers.is_meant(from, Some(recipient)) {
             return Ok(());
         }
         let outgoing = &self.outgoing[from.index()];

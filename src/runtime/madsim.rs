@@ -371,7 +371,8 @@ impl Cluster {
 
     /// Builds a node's machine, which boots at once.
     fn build(&mut self, node: NodeId) {
-        let peers = Peers::fixed(node, &network::peers_of(self.instance.nodes(), node));
+        let addresses = network::peers_of(self.instance.nodes(), node);
+        let peers = Peers::fixed(node, &addresses, Arc::new(|_| {}));
         let context = NodeContext {
             instance: Arc::clone(&self.instance),
             me: node,

@@ -85,7 +85,7 @@ impl Network {
         let mut sockets = Vec::new();
         for node in NodeId::all(instance.nodes()) {
             let peers = peers(instance.nodes(), node, stands_for, machine);
-            sockets.push(Socket::bind(Peers::fixed(node, &peers)).await?);
+            sockets.push(Socket::bind(Peers::fixed(node, &peers, Arc::new(|_| {}))).await?);
         }
         let conditions = Conditions {
             links: LinkTimes::default(),

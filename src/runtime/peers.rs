@@ -1,10 +1,13 @@
 //! The addresses of all nodes. A host name is resolved again and again, because a peer may come
 //! late, or restart with another address.
 
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 use crate::protocol::NodeId;
 
@@ -19,13 +22,27 @@ pub(super) struct Peers {
     pub(super) me: NodeId,
     /// The addresses of each node, in ascending order. Messages go to the first.
     addresses: Mutex<Vec<Vec<SocketAddr>>>,
+    tell: Tell,
+    /// The nodes of which the log has said that they have other addresses.
+    reported: Mutex<BTreeSet<NodeId>>,
+}
+
+/// The receiver of a datagram or a stream, as its sender knows it.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Recipient {
+    node: NodeId,
+    /// The number of all nodes.
+    nodes: u8,
 }
 
 impl Peers {
+    fn new(me: NodeId, addresses: Vec<Vec<SocketAddr>>, tell: Tell) -> Arc<Peers> {
+        Arc::new(Peers { me, addresses: Mutex::new(addresses), tell, reported: Mutex::default() })
+    }
+
     /// Peers whose addresses never change.
-    pub(super) fn fixed(me: NodeId, addresses: &[SocketAddr]) -> Arc<Peers> {
-        let addresses = addresses.iter().map(|address| vec![*address]).collect();
-        Arc::new(Peers { me, addresses: Mutex::new(addresses) })
+    pub(super) fn fixed(me: NodeId, addresses: &[SocketAddr], tell: Tell) -> Arc<Peers> {
+        Peers::new(me, addresses.iter().map(|address| vec![*address]).collect(), tell)
     }
 
     /// Resolves addresses of the form `host:port`. A host with both kinds of address uses IPv4.
@@ -63,7 +80,7 @@ impl Peers {
             }
             all.push(addresses);
         }
-        let peers = Arc::new(Peers { me, addresses: Mutex::new(all) });
+        let peers = Peers::new(me, all, Arc::clone(tell));
         for (node, name) in NodeId::all(u8::MAX).zip(names) {
             if node != me && name.parse::<SocketAddr>().is_err() {
                 Task::spawn(Arc::clone(&peers).follow(node, name.clone()));
@@ -103,6 +120,33 @@ impl Peers {
         lock(&self.addresses).get(node.index()).is_some_and(|known| known.contains(&address))
     }
 
+    /// A node as the receiver of what this one sends.
+    pub(super) fn recipient(&self, node: NodeId) -> Recipient {
+        Recipient { node, nodes: self.nodes().count() as u8 }
+    }
+
+    /// Whether the node `from` takes this one for what it is. Otherwise its messages would reach
+    /// the wrong node, or count for another majority. seedbed 0.3.0 names no `recipient`.
+    pub(super) fn is_meant(&self, from: NodeId, recipient: Option<Recipient>) -> bool {
+        let own = self.recipient(self.me);
+        let Some(Recipient { node, nodes }) = recipient.filter(|it| *it != own) else {
+            return true;
+        };
+        let Recipient { node: me, nodes: own_nodes } = own;
+        self.report(from, &format!("takes {me} of {own_nodes} nodes for {node} of {nodes}"));
+        false
+    }
+
+    /// Says once that the node `from` has other addresses than this one, and how that shows.
+    pub(super) fn report(&self, from: NodeId, symptom: &str) {
+        if lock(&self.reported).insert(from) {
+            (self.tell)(&format!(
+                "{from} {symptom}, so its messages are dropped: give all nodes the same \
+                 addresses, in the same order"
+            ));
+        }
+    }
+
     /// Whether a node is on the host with this address.
     pub(super) fn is_on(&self, node: NodeId, host: IpAddr) -> bool {
         let addresses = lock(&self.addresses);
@@ -116,7 +160,7 @@ async fn look_up(name: &str) -> io::Result<Vec<SocketAddr>> {
         return Ok(vec![address]);
     }
     let name = name.to_owned();
-    let found: std::collections::BTreeSet<SocketAddr> =
+    let found: BTreeSet<SocketAddr> =
         blocking(move || Ok(name.to_socket_addrs()?.collect())).await?;
     if found.is_empty() {
         return Err(ErrorKind::NotFound.into());

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use crate::protocol::NodeId;
 
-use super::peers::Peers;
+use super::peers::{Peers, Recipient};
 use super::platform::{UdpSocket, sleep};
-use super::wire::{decode, encode};
+use super::wire::{decode, decode_with_rest, encode};
 
 /// The longest datagram that UDP carries over IPv4.
 const LONGEST: usize = 65_507;
@@ -47,9 +47,10 @@ impl Socket {
     /// ignored.
     pub(super) async fn send(&self, to: NodeId, number: u64, epoch: u64, msg: &[u8]) {
         let me = self.peers.me;
+        let recipient = self.peers.recipient(to);
         let datagram = match epoch {
-            0 => [&FIRST_EPOCH[..], &encode(&(me, number, msg))].concat(),
-            _ => [&LATER_EPOCH[..], &encode(&(me, number, msg, epoch))].concat(),
+            0 => [&FIRST_EPOCH[..], &encode(&(me, number, msg, recipient))].concat(),
+            _ => [&LATER_EPOCH[..], &encode(&(me, number, msg, epoch, recipient))].concat(),
         };
         assert!(
             datagram.len() <= LONGEST,
@@ -70,23 +71,30 @@ impl Socket {
                 sleep(Duration::from_millis(1)).await;
                 continue;
             };
-            let datagram = self.parse(&buffer[..length], sender);
-            if let Some(datagram) = datagram.filter(|it| self.peers.has(it.from, sender)) {
-                return datagram;
+            let Some((datagram, recipient)) = self.parse(&buffer[..length], sender) else {
+                continue;
+            };
+            let from = datagram.from;
+            if self.peers.has(from, sender) {
+                if self.peers.is_meant(from, recipient) {
+                    return datagram;
+                }
+            } else if let Some(known) = self.peers.address(from) {
+                self.peers.report(from, &format!("sends from {sender}, and not from {known}"));
             }
         }
     }
 
-    fn parse(&self, datagram: &[u8], sender: SocketAddr) -> Option<Datagram> {
+    fn parse(&self, datagram: &[u8], sender: SocketAddr) -> Option<(Datagram, Option<Recipient>)> {
         if let Some(rest) = datagram.strip_prefix(&FIRST_EPOCH) {
-            let (from, number, bytes) = decode(rest)?;
-            Some(Datagram { from, number, epoch: 0, bytes })
+            let ((from, number, bytes), rest) = decode_with_rest(rest)?;
+            Some((Datagram { from, number, epoch: 0, bytes }, decode(rest)))
         } else if let Some(rest) = datagram.strip_prefix(&LATER_EPOCH) {
-            let (from, number, bytes, epoch) = decode(rest)?;
-            Some(Datagram { from, number, epoch, bytes })
+            let (from, number, bytes, epoch, recipient) = decode(rest)?;
+            Some((Datagram { from, number, epoch, bytes }, Some(recipient)))
         } else {
             let from = self.peers.nodes().find(|node| self.peers.has(*node, sender))?;
-            Some(Datagram { from, number: 0, epoch: 0, bytes: Vec::new() })
+            Some((Datagram { from, number: 0, epoch: 0, bytes: Vec::new() }, None))
         }
     }
 }

@@ -22,7 +22,7 @@ use super::frames::{self, frame, read_frame};
 use super::inbox::{Arrival, Inbox, Message};
 use super::peers::Peers;
 use super::platform::{Task, lock, race};
-use super::wire::{decode, encode, encode_msg};
+use super::wire::{decode, decode_with_rest, encode, encode_msg};
 
 /// The version of the format, in the first frame.
 const VERSION: u8 = 1;
@@ -111,7 +111,8 @@ impl Streams {
         let server = connection.key.0;
         let opened = async {
             let mut stream = frames::connect(&self.peers, server).await?;
-            stream.write_all(&frame(&encode(&(VERSION, self.peers.me, server)))).await?;
+            let hello = (VERSION, self.peers.me, server, self.peers.recipient(server));
+            stream.write_all(&frame(&encode(&hello))).await?;
             io::Result::Ok(stream)
         };
         match opened.await {
@@ -130,10 +131,12 @@ impl Streams {
 
     /// Serves a stream if it comes from a node, and opens a connection to this one.
     async fn serve(&self, mut stream: TcpStream, address: SocketAddr) -> Option<()> {
-        let (version, client, server): (u8, NodeId, NodeId) =
-            decode(&read_frame(&mut stream).await.ok()?)?;
-        let is_known = self.peers.is_on(client, address.ip());
-        if version != VERSION || server != self.peers.me || !is_known {
+        let hello = read_frame(&mut stream).await.ok()?;
+        let ((version, client, server), rest) = decode_with_rest::<(u8, NodeId, NodeId)>(&hello)?;
+        if version != VERSION || !self.peers.is_on(client, address.ip()) {
+            return None;
+        }
+        if !self.peers.is_meant(client, decode(rest)) || server != self.peers.me {
             return None;
         }
         let syn = self.inbox.decode(client, &read_frame(&mut stream).await.ok()?)?;

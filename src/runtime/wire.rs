@@ -16,7 +16,13 @@ pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
 
 /// Decodes the value with which the bytes begin; `None` if they are invalid or incomplete.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::take_from_bytes(bytes).ok().map(|(value, _rest)| value)
+    decode_with_rest(bytes).map(|(value, _rest)| value)
+}
+
+/// Like [`decode`], and also returns the bytes after the value. A later release appends its new
+/// fields there, so that an earlier one ignores them.
+pub(super) fn decode_with_rest<T: DeserializeOwned>(bytes: &[u8]) -> Option<(T, &[u8])> {
+    postcard::take_from_bytes(bytes).ok()
 }
 
 /// Encodes a message with the digest of its types.

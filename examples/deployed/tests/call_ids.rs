@@ -1,15 +1,14 @@
 //! No two calls have the same identifier and generation.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use seedbed::prelude::*;
 use seedbed::runtime::Deployment;
 use tempfile::tempdir;
 
-use crate::addresses;
 use crate::probe::{self, Id, Op};
+use crate::{addresses, with_warnings};
 
 fn are_distinct<T: Ord>(values: impl Iterator<Item = T> + Clone) -> bool {
     values.clone().count() == BTreeSet::from_iter(values).len()
@@ -63,16 +62,31 @@ fn a_process_retires_after_its_last_number() {
 #[test]
 fn without_the_declaration_calls_fail_when_the_processes_are_used_up() {
     let (scenario, shared) = probe::scenario();
-    let warnings = Arc::new(Mutex::new(Vec::new()));
-    let logged = Arc::clone(&warnings);
     let deployment = Deployment::new(scenario, addresses(1)).open_calls(1).process_ids(3);
-    let deployment = deployment.log(move |line| logged.lock().unwrap().push(line.to_owned()));
+    let (deployment, warnings) = with_warnings(deployment);
     let folder = tempdir().unwrap();
     let node = deployment.start(NodeId(0), folder.path()).unwrap();
     (0..3).for_each(|_| shared.abandon(&node, Op::Hang));
     (0..2).for_each(|_| assert_eq!(node.call(Op::Return(1)).wait(), Outcome::Failed));
     let warnings = warnings.lock().unwrap();
     assert!(matches!(&warnings[..], [only] if only.contains("`reuses_call_ids`")), "{warnings:?}");
+}
+
+#[test]
+fn overlapping_calls_take_turns_at_the_last_process() {
+    let (scenario, shared) = probe::scenario();
+    let deployment = Deployment::new(scenario, addresses(1)).open_calls(2).process_ids(3);
+    let folder = tempdir().unwrap();
+    let node = deployment.timeout(Duration::MAX).start(NodeId(0), folder.path()).unwrap();
+    (0..2).for_each(|_| shared.abandon(&node, Op::Hang));
+    for call in [Op::Sleep(5), Op::Return(1)].map(|op| node.call(op)) {
+        assert!(matches!(call.wait(), Outcome::Ok(_)));
+    }
+    let last = node.call(Op::Hang);
+    shared.wait_for_calls(5);
+    let waiting = node.call(Op::Return(1));
+    last.cancel();
+    assert_eq!(waiting.wait(), Outcome::Failed);
 }
 
 #[test]

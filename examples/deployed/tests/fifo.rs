@@ -6,7 +6,7 @@ use seedbed::prelude::*;
 use seedbed::runtime::Deployment;
 use tempfile::tempdir;
 
-use crate::{addresses, eventually};
+use crate::{addresses, eventually, with_warnings};
 
 /// Node 0 sends the numbers, and node 1 checks them. Each has the last number on its disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -65,6 +65,7 @@ const MEBIBYTE: usize = 1 << 20;
 #[test]
 fn calls_wait_while_a_link_is_full() {
     let deployment = Deployment::new(scenario(Demand::NoGap), addresses(2)).timeout(Duration::MAX);
+    let (deployment, warnings) = with_warnings(deployment);
     let folder = tempdir().unwrap();
     let sender = deployment.start(NodeId(0), folder.path()).unwrap();
     for number in 1..=8 {
@@ -72,6 +73,8 @@ fn calls_wait_while_a_link_is_full() {
     }
     let impatient = sender.call_with_timeout(Op::Send(0), Duration::from_millis(100));
     assert_eq!(impatient.wait(), Outcome::Failed);
+    let warning = "n1 has not acknowledged 8 MiB of messages, so calls wait";
+    assert_eq!(*warnings.lock().unwrap(), [warning]);
     let patient = sender.call(Op::Send(0));
     let receiver = deployment.start(NodeId(1), folder.path()).unwrap();
     assert_eq!(patient.wait(), Outcome::Ok(9));

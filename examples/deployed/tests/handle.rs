@@ -95,6 +95,7 @@ fn a_panic_or_an_exit_ends_the_node_with_an_error() {
     {
         let (node, _, _folder) = start(8);
         assert_eq!(node.call(op).wait(), Outcome::Unknown);
+        assert!(!node.is_running());
         assert_eq!(node.join().unwrap_err().to_string(), reason);
         assert_eq!(node.call(Op::Return(1)).wait(), Outcome::Failed);
         assert!(node.stop().is_err());

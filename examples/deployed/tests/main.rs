@@ -9,6 +9,7 @@ mod register;
 
 mod call_ids;
 mod fifo;
+mod folder;
 mod handle;
 mod included;
 mod memory;
@@ -19,8 +20,10 @@ mod whole_path;
 
 use std::net::{TcpListener, UdpSocket};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 
 use seedbed::prelude::*;
+use seedbed::runtime::Deployment;
 
 /// Addresses of loopback whose ports are free for TCP and for UDP. Some nodes start late, so their
 /// ports lie below those that the kernel hands out, and each process of tests has its own.
@@ -35,6 +38,15 @@ fn addresses(count: usize) -> Vec<String> {
 /// The scenario with this name.
 fn named<P: Protocol>(scenarios: Vec<Scenario<P>>, name: &str) -> Scenario<P> {
     scenarios.into_iter().find(|it| it.name == name).unwrap_or_else(|| panic!("there is no {name}"))
+}
+
+/// The deployment with a log that keeps its warnings, and these warnings.
+fn with_warnings<P: Protocol>(
+    deployment: Deployment<P>,
+) -> (Deployment<P>, Arc<Mutex<Vec<String>>>) {
+    let warnings = Arc::new(Mutex::new(Vec::new()));
+    let logged = Arc::clone(&warnings);
+    (deployment.log(move |line| logged.lock().unwrap().push(line.to_owned())), warnings)
 }
 
 /// Waits until a condition holds, for at most a minute.

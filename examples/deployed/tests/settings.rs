@@ -9,7 +9,7 @@ use seedbed::runtime::{Deployment, Place, serve};
 use tempfile::tempdir;
 
 use crate::probe::{self, Op, Probe};
-use crate::{addresses, named, register};
+use crate::{addresses, eventually, named, register, with_warnings};
 
 #[track_caller]
 fn assert_refused<P: Protocol>(deployment: Deployment<P>, reason: &str) {
@@ -24,6 +24,39 @@ fn nodes_find_each_other_by_host_names() {
     let folder = tempdir().unwrap();
     let nodes = [0, 1].map(|me| deployment.start(NodeId(me), folder.path()).unwrap());
     assert_eq!(nodes[0].call(Op::Echo(5)).wait(), Outcome::Ok(5));
+}
+
+/// Asserts that the node `receiver`, which has three addresses, gets no message of a node 0 that
+/// has those with these `indices`, and warns once of the `symptom`.
+fn assert_dropped(scenario: &Scenario<Probe>, indices: &[usize], receiver: u8, symptom: &str) {
+    let all = addresses(4);
+    let folder = tempdir().unwrap();
+    let (deployment, warnings) = with_warnings(Deployment::new(scenario.clone(), &all[..3]));
+    let _receiver = deployment.start(NodeId(receiver), folder.path()).unwrap();
+    let confused = Deployment::new(scenario.clone(), indices.iter().map(|index| &all[*index]));
+    let sender = confused.log(|_| {}).start(NodeId(0), folder.path()).unwrap();
+    let is_answered = || {
+        let call = sender.call_with_timeout(Op::Echo(1), Duration::from_millis(50));
+        call.wait() == Outcome::Ok(1)
+    };
+    eventually(|| {
+        assert!(!is_answered());
+        !warnings.lock().unwrap().is_empty()
+    });
+    assert!(!is_answered());
+    let warnings = warnings.lock().unwrap();
+    assert!(matches!(&warnings[..], [only] if only.contains(symptom)), "{warnings:?}");
+}
+
+#[test]
+fn a_node_drops_the_messages_of_a_peer_with_other_addresses_and_says_so() {
+    let unordered = probe::scenario().0;
+    let connected = unordered.clone().fifo().schedule(|it| it.connections(true));
+    assert_dropped(&unordered, &[3, 1, 2], 1, "n0 sends from 127.0.0.1:");
+    for scenario in [unordered.clone().fifo(), unordered, connected] {
+        assert_dropped(&scenario, &[0, 2, 1], 2, "n0 takes n2 of 3 nodes for n1 of 3");
+        assert_dropped(&scenario, &[0, 1], 1, "n0 takes n1 of 3 nodes for n1 of 2");
+    }
 }
 
 #[test]

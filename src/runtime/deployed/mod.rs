@@ -9,7 +9,7 @@ mod running;
 pub(super) mod serve;
 
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -159,19 +159,22 @@ async fn open_layers(
 }
 
 /// Makes a folder and its parents, and makes their names durable. An earlier process may have made
-/// them, and crashed before it has synced them.
-async fn make_folder(folder: &Path) -> io::Result<()> {
-    let in_folder =
-        |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", folder.display()));
-    std::fs::create_dir_all(folder).map_err(in_folder)?;
-    for parent in std::path::absolute(folder).map_err(in_folder)?.ancestors().skip(1) {
+/// them, and crashed before it has synced them. Returns the absolute path, because the program may
+/// change its working directory while the node runs.
+async fn make_folder(folder: &Path) -> io::Result<PathBuf> {
+    let in_folder = |error: io::Error| {
+        io::Error::new(error.kind(), format!("the folder `{}`: {error}", folder.display()))
+    };
+    let absolute = std::path::absolute(folder).map_err(in_folder)?;
+    std::fs::create_dir_all(&absolute).map_err(in_folder)?;
+    for parent in absolute.ancestors().skip(1) {
         match platform::sync_folder(parent).await {
             // This process has created nothing in a folder that it can't open or sync.
             Err(error) if is_foreign(error.kind()) => break,
             result => result.map_err(in_folder)?,
         }
     }
-    Ok(())
+    Ok(absolute)
 }
 
 fn is_foreign(error: ErrorKind) -> bool {

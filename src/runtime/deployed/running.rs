@@ -4,7 +4,7 @@ use std::fs::{File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, OnceLock, mpsc as blocking_mpsc};
 use std::time::{Duration, Instant};
 
@@ -56,8 +56,18 @@ enum Command {
 /// A node that has booted. It stops when this is dropped.
 pub struct RunningNode {
     commands: UnboundedSender<Command>,
+    /// Cleared when the node ends, before that ends its open calls.
+    is_running: Arc<AtomicBool>,
     /// Set when the node has closed its socket and its files.
     ending: Arc<OnceLock<Ending>>,
+}
+
+struct ClearedOnDrop(Arc<AtomicBool>);
+
+impl Drop for ClearedOnDrop {
+    fn drop(&mut self) {
+        self.0.store(false, SeqCst);
+    }
 }
 
 impl RunningNode {
@@ -71,10 +81,17 @@ impl RunningNode {
         let (commands, received) = mpsc::unbounded_channel();
         let (booted, has_booted) = blocking_mpsc::channel();
         let ending = Arc::new(OnceLock::new());
-        let node = RunningNode { commands, ending: Arc::clone(&ending) };
+        let is_running = Arc::new(AtomicBool::new(true));
+        let node =
+            RunningNode { commands, is_running: Arc::clone(&is_running), ending: ending.clone() };
         let thread = crate::process::stack::builder().name(format!("seedbed {}", settings.me));
         let spawned = thread.spawn(move || {
-            let run = || executor()?.block_on(run(&instance, &settings, received, booted));
+            let run = || {
+                let executor = executor()?;
+                // This is dropped before the executor, whose tasks have the open calls.
+                let _running = ClearedOnDrop(is_running);
+                executor.block_on(run(&instance, &settings, received, booted))
+            };
             let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
                 let text = panic.downcast_ref::<String>().map(String::as_str);
                 let text = text.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default();
@@ -102,9 +119,9 @@ impl RunningNode {
         call
     }
 
-    /// Whether the node has not ended.
+    /// Whether the node takes calls.
     pub fn is_running(&self) -> bool {
-        self.ending.get().is_none()
+        self.is_running.load(SeqCst) && !self.commands.is_closed()
     }
 
     /// Blocks until the node has ended.
@@ -163,7 +180,7 @@ async fn run(
 ) -> io::Result<()> {
     let NodeSettings { me, ref folder, unit, syncs_each_save, .. } = *settings;
     let peers = Peers::resolve(me, &settings.addresses, &settings.log).await?;
-    make_folder(folder).await?;
+    let folder = &make_folder(folder).await?;
     let lock = lock_folder(folder, me)?;
     // The executor drops this task, and so the lock, when the node has ended.
     Task::spawn(async move {

@@ -79,11 +79,11 @@ pub fn serve(
         );
     }
     executor()?.block_on(async {
-        make_folder(place.disk).await?;
+        let folder = &make_folder(place.disk).await?;
         let setup = Setup {
             instance,
-            peers: Peers::fixed(place.me, place.peers),
-            folder: place.disk,
+            peers: Peers::fixed(place.me, place.peers, Arc::clone(&tell)),
+            folder,
             seed: place.seed,
             clock: Clock::of(instance, Instant::now(), USUAL_UNIT),
             syncs_each_save: instance.settings().faults.lost_saves == 0,

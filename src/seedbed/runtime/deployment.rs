@@ -94,7 +94,8 @@ impl<P: Protocol> Deployment<P> {
 
     /// Sets how many calls the protocol may have open at a node. Further calls wait, in order.
     ///
-    /// The default is 64. It is 1 if the scenario does not allow more clients than nodes.
+    /// The default is 64. It is 1 if the scenario [needs](Scenario::needs) a node for each client,
+    /// or otherwise can't have more clients than nodes.
     #[doc(alias = "concurrency")]
     pub fn open_calls(mut self, calls: u16) -> Self {
         self.options.open_calls = Some(calls);
