@@ -88,7 +88,7 @@ struct Queue {
     bytes: usize,
     /// The receiver's session.
     session: Option<u64>,
-    /// Whether the link has been full since it was last empty.
+    /// Whether the link has ever been full, which the log says only once.
     has_been_full: bool,
 }
 
@@ -118,7 +118,6 @@ impl Queue {
         }
         if self.frames.is_empty() {
             self.frames.shrink_to(1024);
-            self.has_been_full = false;
         }
     }
 
@@ -310,7 +309,9 @@ impl FifoLinks {
     async fn serve(&self, mut stream: TcpStream, address: SocketAddr) -> io::Result<()> {
         let hello = decode::<(u8, NodeId, Recipient, u64)>(&read_frame(&mut stream).await?);
         let Some((VERSION, from, recipient, session)) = hello else { return Ok(()) };
-        if !self.peers.is_on(from, address.ip()) || !self.peers.is_meant(from, Some(recipient)) {
+        if !self.peers.connects_from(from, address.ip())
+            || !self.peers.is_meant(from, Some(recipient))
+        {
             return Ok(());
         }
         let outgoing = &self.outgoing[from.index()];

@@ -94,8 +94,11 @@ impl Peers {
         loop {
             sleep(LOOKUP_INTERVAL).await;
             let Ok(found) = look_up(&name).await else { continue };
-            if let Ok(addresses) = reachable(self.own(), found, false) {
-                lock(&self.addresses)[node.index()] = addresses;
+            let Ok(addresses) = reachable(self.own(), found, false) else { continue };
+            let known = &mut lock(&self.addresses)[node.index()];
+            if *known != addresses {
+                *known = addresses;
+                lock(&self.reported).remove(&node);
             }
         }
     }
@@ -137,12 +140,31 @@ impl Peers {
         false
     }
 
-    /// Says once that the node `from` has other addresses than this one, and how that shows.
-    pub(super) fn report(&self, from: NodeId, symptom: &str) {
+    /// Whether a datagram of the node `from` may come from this address. If not, the log says so.
+    pub(super) fn sends_from(&self, from: NodeId, address: SocketAddr) -> bool {
+        let is_known = self.has(from, address);
+        if !is_known && let Some(known) = self.address(from) {
+            self.report(from, &format!("sends from {address}, and not from {known}"));
+        }
+        is_known
+    }
+
+    /// Whether a stream of the node `from` may come from this host. If not, the log says so.
+    pub(super) fn connects_from(&self, from: NodeId, host: IpAddr) -> bool {
+        let is_known = self.is_on(from, host);
+        if !is_known && let Some(known) = self.address(from) {
+            self.report(from, &format!("connects from {host}, and not from {}", known.ip()));
+        }
+        is_known
+    }
+
+    /// Says once that the node `from` has other addresses than this one, and how that shows. With
+    /// host names, that may only last until the next lookup.
+    fn report(&self, from: NodeId, symptom: &str) {
         if lock(&self.reported).insert(from) {
             (self.tell)(&format!(
-                "{from} {symptom}, so its messages are dropped: give all nodes the same \
-                 addresses, in the same order"
+                "{from} {symptom}, so its messages are dropped. If that lasts, give all nodes \
+                 the same addresses, in the same order"
             ));
         }
     }

@@ -75,12 +75,8 @@ impl Socket {
                 continue;
             };
             let from = datagram.from;
-            if self.peers.has(from, sender) {
-                if self.peers.is_meant(from, recipient) {
-                    return datagram;
-                }
-            } else if let Some(known) = self.peers.address(from) {
-                self.peers.report(from, &format!("sends from {sender}, and not from {known}"));
+            if self.peers.sends_from(from, sender) && self.peers.is_meant(from, recipient) {
+                return datagram;
             }
         }
     }

@@ -133,7 +133,7 @@ impl Streams {
     async fn serve(&self, mut stream: TcpStream, address: SocketAddr) -> Option<()> {
         let hello = read_frame(&mut stream).await.ok()?;
         let ((version, client, server), rest) = decode_with_rest::<(u8, NodeId, NodeId)>(&hello)?;
-        if version != VERSION || !self.peers.is_on(client, address.ip()) {
+        if version != VERSION || !self.peers.connects_from(client, address.ip()) {
             return None;
         }
         if !self.peers.is_meant(client, decode(rest)) || server != self.peers.me {

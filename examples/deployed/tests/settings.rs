@@ -60,6 +60,24 @@ fn a_node_drops_the_messages_of_a_peer_with_other_addresses_and_says_so() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_node_says_so_if_a_stream_comes_from_the_host_of_another_node() {
+    let mut all = addresses(2);
+    all[1] = all[1].replace("127.0.0.1", "127.0.0.2");
+    let start = |addresses: [&String; 2]| {
+        let deployment = Deployment::new(probe::scenario().0.fifo(), addresses);
+        let (deployment, warnings) = with_warnings(deployment);
+        let folder = tempdir().unwrap();
+        (deployment.start(NodeId(0), folder.path()).unwrap(), warnings, folder)
+    };
+    let (_first, warnings, _folder) = start([&all[0], &all[1]]);
+    let _second = start([&all[1], &all[0]]);
+    eventually(|| !warnings.lock().unwrap().is_empty());
+    let warning = &warnings.lock().unwrap()[0];
+    assert!(warning.starts_with("n0 connects from 127.0.0.2, and not from 127.0.0.1"), "{warning}");
+}
+
+#[test]
 fn the_unit_is_that_of_timers_and_of_the_clock() {
     let deployment = Deployment::new(probe::scenario().0, addresses(1));
     let folder = tempdir().unwrap();

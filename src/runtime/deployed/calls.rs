@@ -186,8 +186,14 @@ impl Dispatcher {
     }
 
     async fn new_id(&self) -> Option<UniqueId> {
-        let id = self.ids.take().await;
-        let id = id.map_err(|error| self.inbox.put(Arrival::Stop(Err(error)))).ok()?;
+        let id = match self.ids.take().await {
+            Ok(id) => id,
+            Err(error) => {
+                // The end of the node fails the call, so that its caller finds the node stopped.
+                self.inbox.put(Arrival::Stop(Err(error)));
+                pending().await
+            }
+        };
         if id.is_none() && !self.has_warned.swap(true, Relaxed) {
             (self.inbox.tell)(
                 "calls fail, because this node has used all its process ids. To use them again, it \
