@@ -77,6 +77,24 @@ fn width_of(text: &str) -> f64 {
     text.chars().map(|it| if it.is_ascii() { LETTER } else { 2.0 * LETTER }).sum()
 }
 
+/// The message of a log's `line`, if the line begins with a few words that end in a time of day.
+/// These would take up most of a label.
+fn after_timestamp(line: &str) -> &str {
+    const WORDS_MAX: usize = 6;
+    let is_time = |word: &str| {
+        word.matches(':').count() >= 2 && word.chars().filter(char::is_ascii_digit).count() >= 6
+    };
+    let mut rest = line;
+    for _ in 0..WORDS_MAX {
+        let Some((word, later)) = rest.split_once(' ') else { break };
+        if is_time(word) && !word.contains('"') {
+            return later;
+        }
+        rest = later;
+    }
+    line
+}
+
 impl Timeline<'_> {
     fn lane(&self, node: Option<usize>) -> Option<&Lane> {
         self.lanes.iter().find(|lane| lane.node == node)
@@ -406,7 +424,7 @@ pub fn svg(cluster: &Cluster, trace: &Trace) -> String {
         timeline.draw_log("log", server, &run.log_of(server));
         timeline.draw_log("unusual", server, &unusual);
         for line in unusual {
-            timeline.label("rare", Some(server), line.time, &line.text);
+            timeline.label("rare", Some(server), line.time, after_timestamp(&line.text));
         }
         let links = volumes.iter().filter(|volume| volume.link[0] == server);
         links.enumerate().for_each(|(row, volume)| timeline.draw_volume(row, volume));
@@ -419,4 +437,18 @@ pub fn svg(cluster: &Cluster, trace: &Trace) -> String {
     let height = timeline.bottom() + ROW * (LINES_OF_MARK + 1) as f64 + 6.0;
     let body = timeline.shapes + &timeline.texts;
     markup::svg((WIDTH as usize, height as usize), "timeline", STYLE, &body)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::after_timestamp;
+
+    #[test]
+    fn a_label_begins_after_the_time_of_its_line() {
+        assert_eq!(after_timestamp("4852:M 14 Nov 2023 22:13:30.416 # Corrupted"), "# Corrupted");
+        assert_eq!(after_timestamp("2023-11-14T22:13:30Z drops its log"), "drops its log");
+        for line in ["lost 10.0.0.2:2380 again", r#"{"ts":"22:13:30","msg":"lost leader"}"#] {
+            assert_eq!(after_timestamp(line), line);
+        }
+    }
 }
