@@ -249,6 +249,8 @@ enum Damage {
     RefusesCas,
     /// It acknowledges writes, and drops them.
     DropsWrites,
+    /// It acknowledges a successful compare-and-set, and drops it.
+    DropsCas,
 }
 
 fn draw_register_call(choices: &mut Choices) -> cas_register::Op<u64> {
@@ -277,7 +279,8 @@ fn restarted_register(
             }
             let mut value = fs::read_to_string("value").map_or(0, |text| text.parse().unwrap());
             let response = CasRegister { initial: 0 }.apply(&mut value, &op);
-            if damage != Damage::DropsWrites {
+            let is_cas = matches!(op, cas_register::Op::Cas { .. });
+            if damage != Damage::DropsWrites && !(damage == Damage::DropsCas && is_cas) {
                 fs::write("value", value.to_string()).unwrap();
             }
             serde_json::to_string(&response).unwrap()
@@ -314,6 +317,20 @@ fn each_kind_of_update_must_succeed_and_be_read_after_the_last_fault() {
     for damage in [Damage::ReadOnly, Damage::RefusesCas] {
         simulate(damage).assert_violated("the cluster serves calls when it has no fault");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_final_update_is_one_that_takes_effect_after_the_load() {
+    // The load leaves the value 1, which few of the later calls expect.
+    let draw = |choices: &mut Choices| match choices.number() {
+        1 => cas_register::Op::cas(0, 1),
+        _ if choices.below(2) == 0 => cas_register::Op::Read,
+        number if number > 100 => cas_register::Op::cas(1, number),
+        number => cas_register::Op::cas(0, number),
+    };
+    restarted_register(Damage::Nothing, draw).simulate(0..1).assert_holds();
+    restarted_register(Damage::DropsCas, draw).simulate(0..1).assert_violated("linearizable");
 }
 
 #[test]

@@ -61,8 +61,14 @@ trait Erased: Send + Sync {
     /// Whether `request` is one of an operation; and if so, whether that is read-only.
     fn reads(&self, request: &Value) -> Option<bool>;
 
-    /// Whether `update` changes the response to one of the `reads` in the initial state.
-    fn changes_a_read(&self, update: &Value, reads: &[&Value]) -> bool;
+    /// The first of the `updates` that would change the response to one of the `reads`, after the
+    /// calls of `run`.
+    fn first_observable(
+        &self,
+        updates: &mut dyn Iterator<Item = Value>,
+        reads: &[&Value],
+        run: &Run,
+    ) -> Option<Value>;
 
     fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String>;
 }
@@ -86,18 +92,20 @@ impl OwnObject {
     }
 
     /// An update from this `number` on with the operation of `like`, if possible one that changes
-    /// the response to one of the `reads`. If no such operation comes soon, that is `like` itself.
+    /// the response to one of the `reads` after `run`. If no such operation comes soon, that is
+    /// `like` itself.
     pub(super) fn update_like(
         &self,
         like: &Value,
         reads: &[&Value],
+        run: &Run,
         seed: u64,
         number: u64,
     ) -> Value {
         const DRAWS_MAX: u64 = 1_000;
         let drawn = (number..number + DRAWS_MAX).map(|number| self.request(seed, number));
         let mut alike = drawn.filter(|request| is_update(request) && request["f"] == like["f"]);
-        let observed = alike.clone().find(|update| self.0.changes_a_read(update, reads));
+        let observed = self.0.first_observable(&mut alike.clone(), reads, run);
         observed.or_else(|| alike.next()).unwrap_or_else(|| like.clone())
     }
 

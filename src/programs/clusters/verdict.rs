@@ -187,10 +187,7 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
 fn unheard_servers(test: &Test, run: &Run) -> Option<Verdict> {
     let cluster = &test.cluster;
     let has_only_invariants = cluster.has_only_script() && !test.invariants.is_empty();
-    // A client with its own history may have recorded it in any way.
-    let has_only_histories =
-        cluster.object.is_some() && cluster.clients().all(|client| !cluster.is_driven(client));
-    if !run.are_servers_unheard || has_only_histories || has_only_invariants {
+    if !run.are_servers_unheard || has_only_invariants {
         return None;
     }
     let reason = if cluster.has_only_script() {

@@ -18,6 +18,7 @@ pub fn all() -> Vec<Trial> {
         a_number_may_be_read_back_as_text,
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
+        an_own_history_is_vacuous_if_no_server_answers_its_client,
         one_call_that_succeeds_hides_no_other_failure_of_an_own_history,
         an_own_history_must_read_each_key_in_a_transaction,
         the_cas_of_an_own_history_may_fail_but_not_hang,
@@ -184,6 +185,19 @@ fn a_client_with_its_own_history_must_be_served() {
     assert_eq!(failed["violation"]["property"], SERVES_CALLS);
 }
 
+/// The first line of a script that prints a fixed history. Without it, the run would be vacuous.
+pub const ASKS_THE_STORE: &str = "\"${0%/*}/self\" cluster-node send s1 read >/dev/null\n";
+
+fn an_own_history_is_vacuous_if_no_server_answers_its_client() {
+    let ok = json!({ "type": "ok", "value": "1" });
+    let write = (json!({ "f": "write", "key": "a", "value": "1" }), ok.clone());
+    let read = (json!({ "f": "read", "key": "a", "final": true }), ok);
+    let folder = with_history("kv", "none", "", &[write, read]);
+    report(&folder, "--seeds 0", 0);
+    folder.write("own.sh", &folder.read("own.sh").replace(ASKS_THE_STORE, ""));
+    folder.expect("test c.toml --seeds 0", 3, "no server has answered a client");
+}
+
 /// A store of `object` with `bug`, the tables `clients`, and a client with its own history. That
 /// prints each of `calls` with its completion, a second apart.
 fn with_history(object: &str, bug: &str, clients: &str, calls: &[(Value, Value)]) -> Folder {
@@ -197,7 +211,7 @@ fn with_history(object: &str, bug: &str, clients: &str, calls: &[(Value, Value)]
         end["process"] = 0.into();
         format!("echo '{call}'; sleep 0.01; echo '{end}'; sleep 1\n")
     });
-    folder.write("own.sh", &lines.collect::<String>());
+    folder.write("own.sh", &(ASKS_THE_STORE.to_owned() + &lines.collect::<String>()));
     folder
 }
 

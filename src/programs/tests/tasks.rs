@@ -197,7 +197,7 @@ fn with_late_undo(attempt: usize, client: &str) -> Folder {
     let store = store("kv");
     let (servers, _) = store.split_once("[[client]]").unwrap();
     let folder = with_file(&format!("{servers}[[client]]\n{own}\n[[fault]]\n{fault}"));
-    folder.write("own.sh", client);
+    folder.write("own.sh", &format!("{}{client}", crate::recovery::ASKS_THE_STORE));
     folder
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use seedbed_judge::history::{Call, History, Mark, SystemEvent};
 use seedbed_judge::object::Object;
 use seedbed_judge::{Assumptions, BUDGET, Calls, Model, Need, model_named};
+use seedbed_support::sorting::CompactSort;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -73,16 +74,27 @@ impl<O: Object, G: Fn(&mut Choices) -> O::Op + Send + Sync> Erased for Typed<O, 
         Some(self.object.reads(&O::Op::deserialize(request.get("op")?).ok()?))
     }
 
-    fn changes_a_read(&self, update: &Value, reads: &[&Value]) -> bool {
+    fn first_observable(
+        &self,
+        updates: &mut dyn Iterator<Item = Value>,
+        reads: &[&Value],
+        run: &Run,
+    ) -> Option<Value> {
         let op_of = |request: &Value| O::Op::deserialize(&request["op"]).ok();
-        let Some(update) = op_of(update) else { return false };
-        let mut before = self.object.init();
-        let mut after = before.clone();
-        self.object.apply(&mut after, &update);
-        let mut reads = reads.iter().filter_map(|read| op_of(read));
-        reads.any(|read| {
-            self.object.apply(&mut before, &read) != self.object.apply(&mut after, &read)
-        })
+        let reads = Vec::from_iter(reads.iter().filter_map(|read| op_of(read)));
+        let responses = |mut state: O::State| {
+            Vec::from_iter(reads.iter().map(|read| self.object.apply(&mut state, read)))
+        };
+        let state = self.likely_state(run);
+        let before = responses(state.clone());
+        for update in updates {
+            let mut next = state.clone();
+            self.object.apply(&mut next, &op_of(&update)?);
+            if responses(next) != before {
+                return Some(update);
+            }
+        }
+        None
     }
 
     fn verdict(&self, models: &[&str], run: &Run) -> Result<Verdict, String> {
@@ -142,6 +154,23 @@ impl<O: Object, G> Typed<O, G> {
             ),
             verdict => verdict,
         })
+    }
+
+    /// A guess at the object's state after `run`: its successful calls take effect in the order in
+    /// which they have returned, with their recorded responses where these fit.
+    fn likely_state(&self, run: &Run) -> O::State {
+        let mut calls = Vec::from_iter(run.calls.iter().filter(|call| call.has_succeeded()));
+        calls.compact_sort_by(|one, other| one.last_time().cmp(&other.last_time()));
+        let mut state = self.object.init();
+        for call in calls {
+            let Ok(op) = O::Op::deserialize(&call.request["op"]) else { continue };
+            let ret = call.result().and_then(|result| O::Ret::deserialize(result).ok());
+            match ret.and_then(|ret| self.states_after(&state, &op, &ret).pop()) {
+                Some(next) => state = next,
+                None => _ = self.object.apply(&mut state, &op),
+            }
+        }
+        state
     }
 
     /// Whether some response shows that an update has taken effect. It does if the initial state

@@ -300,7 +300,9 @@ impl Simulation<'_> {
             Some(FinalCall::Request(request)) => request.clone(),
             Some(FinalCall::Generated { like }) => {
                 let object = self.test.own_object().expect("only an own object has such calls");
-                let numbers = self.run.calls.iter().filter_map(|it| it.request["number"].as_u64());
+                let waiting = self.clients.values().flat_map(|client| &client.backlog);
+                let requests = self.run.calls.iter().map(|call| &call.request).chain(waiting);
+                let numbers = requests.filter_map(|request| request["number"].as_u64());
                 let reads = self.final_calls.turns[&client].calls.iter();
                 let reads = Vec::from_iter(reads.filter_map(|call| match call {
                     FinalCall::Request(read) => Some(read),
@@ -309,6 +311,7 @@ impl Simulation<'_> {
                 let mut request = object.update_like(
                     like,
                     &reads,
+                    &self.run,
                     self.plan.seed,
                     numbers.max().unwrap_or(0) + 1,
                 );
