@@ -89,9 +89,9 @@ const SEED: u64 = 7;
 /// The times are those of `docs/reference/performance.md`, rounded.
 const NEXT_STEPS: &str = "\
 Next steps in the root of the clone, with their times on two cores:
-  cargo run                             # 6 minutes: the verdicts of all included protocols
-  cargo test                            # 7 more: the quick tests
-  cargo install --locked --path models  # 6 minutes: installs the command `seedbed`
+  cargo run                             # 9 minutes: the verdicts of all included protocols
+  cargo test                            # 13 more: the quick tests
+  cargo install --locked --path models  # 7 minutes: installs the command `seedbed`
   seedbed new my-protocol               # then `cargo test` there, 1 minute: your own protocol";
 
 impl Subject {
