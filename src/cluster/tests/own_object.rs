@@ -261,6 +261,9 @@ fn draw_register_call(choices: &mut Choices) -> cas_register::Op<u64> {
     }
 }
 
+/// The client ignores the response to the compare-and-set from 1 to this value.
+const UNANSWERED: u64 = 9_999;
+
 /// A durable register, which a script restarts once after the load.
 fn restarted_register(
     damage: Damage,
@@ -295,6 +298,7 @@ fn restarted_register(
                 .await
                 .map(|it| serde_json::from_str(&it))
             {
+                _ if op == cas_register::Op::cas(1, UNANSWERED) => reply.unknown("it is ignored"),
                 Some(Ok(response)) => reply.returns(response),
                 Some(Err(_)) => reply.fail("refused"),
                 None => reply.unknown("no response"),
@@ -322,11 +326,13 @@ fn each_kind_of_update_must_succeed_and_be_read_after_the_last_fault() {
 #[test]
 #[ignore = "slow"]
 fn a_final_update_is_one_that_takes_effect_after_the_load() {
-    // The load leaves the value 1, which few of the later calls expect.
+    // The load leaves the value of an update with an unknown outcome. Few later calls expect it.
     let draw = |choices: &mut Choices| match choices.number() {
         1 => cas_register::Op::cas(0, 1),
+        5 => cas_register::Op::cas(1, UNANSWERED),
         _ if choices.below(2) == 0 => cas_register::Op::Read,
-        number if number > 100 => cas_register::Op::cas(1, number),
+        number if number > 100 => cas_register::Op::cas(UNANSWERED, number),
+        number if number > 50 => cas_register::Op::cas(1, number),
         number => cas_register::Op::cas(0, number),
     };
     restarted_register(Damage::Nothing, draw).simulate(0..1).assert_holds();

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::clusters::{OBJECTS, report, store, with_file, with_script};
 use crate::common::Folder;
-use crate::tasks::store_after;
+use crate::tasks::{ASKS_THE_STORE, store_after};
 
 pub fn all() -> Vec<Trial> {
     trials![
@@ -184,9 +184,6 @@ fn a_client_with_its_own_history_must_be_served() {
     let failed = report(&folder, "--seeds 0 --max-steps 0", 1);
     assert_eq!(failed["violation"]["property"], SERVES_CALLS);
 }
-
-/// The first line of a script that prints a fixed history. Without it, the run would be vacuous.
-pub const ASKS_THE_STORE: &str = "\"${0%/*}/self\" cluster-node send s1 read >/dev/null\n";
 
 fn an_own_history_is_vacuous_if_no_server_answers_its_client() {
     let ok = json!({ "type": "ok", "value": "1" });

@@ -189,6 +189,9 @@ fn the_recovery_follows_a_late_undo() {
     assert_eq!(final_phase["moment"]["time"], recovered);
 }
 
+/// The first line of a script that prints a fixed history. Without it, the run would be vacuous.
+pub const ASKS_THE_STORE: &str = "\"${0%/*}/self\" cluster-node send s1 read >/dev/null\n";
+
 /// A cluster whose `client` has its own history, and whose `undo` succeeds at this `attempt`.
 fn with_late_undo(attempt: usize, client: &str) -> Folder {
     let late = format!("sh -c \"echo >>tries; test $(wc -l <tries) -ge {attempt}\"");
@@ -197,7 +200,7 @@ fn with_late_undo(attempt: usize, client: &str) -> Folder {
     let store = store("kv");
     let (servers, _) = store.split_once("[[client]]").unwrap();
     let folder = with_file(&format!("{servers}[[client]]\n{own}\n[[fault]]\n{fault}"));
-    folder.write("own.sh", &format!("{}{client}", crate::recovery::ASKS_THE_STORE));
+    folder.write("own.sh", &format!("{ASKS_THE_STORE}{client}"));
     folder
 }
 

@@ -157,15 +157,27 @@ impl<O: Object, G> Typed<O, G> {
     }
 
     /// A guess at the object's state after `run`: its successful calls take effect in the order in
-    /// which they have returned, with their recorded responses where these fit.
+    /// which they have returned, with their recorded responses. If a response does not fit, one of
+    /// the last updates may have taken effect later, or without a response.
     fn likely_state(&self, run: &Run) -> O::State {
+        const LATE_UPDATES_MAX: usize = 64;
         let mut calls = Vec::from_iter(run.calls.iter().filter(|call| call.has_succeeded()));
         calls.compact_sort_by(|one, other| one.last_time().cmp(&other.last_time()));
         let mut state = self.object.init();
         for call in calls {
             let Ok(op) = O::Op::deserialize(&call.request["op"]) else { continue };
             let ret = call.result().and_then(|result| O::Ret::deserialize(result).ok());
-            match ret.and_then(|ret| self.states_after(&state, &op, &ret).pop()) {
+            let next = |state: &O::State| self.states_after(state, &op, ret.as_ref()?).pop();
+            let after_late_update = || {
+                let begun = run.calls.partition_point(|it| it.invoked.time <= call.last_time());
+                let updates = run.calls[..begun].iter().rev().filter(|it| it.updates());
+                updates.take(LATE_UPDATES_MAX).find_map(|update| {
+                    let mut state = state.clone();
+                    self.object.apply(&mut state, &O::Op::deserialize(&update.request["op"]).ok()?);
+                    next(&state)
+                })
+            };
+            match next(&state).or_else(after_late_update) {
                 Some(next) => state = next,
                 None => _ = self.object.apply(&mut state, &op),
             }

@@ -81,9 +81,8 @@ fn width_of(text: &str) -> f64 {
 /// These would take up most of a label.
 fn after_timestamp(line: &str) -> &str {
     const WORDS_MAX: usize = 6;
-    let is_time = |word: &str| {
-        word.matches(':').count() >= 2 && word.chars().filter(char::is_ascii_digit).count() >= 6
-    };
+    let is_time =
+        |word: &str| word.replace(|it: char| it.is_ascii_digit(), "0").contains("00:00:00");
     let mut rest = line;
     for _ in 0..WORDS_MAX {
         let Some((word, later)) = rest.split_once(' ') else { break };
@@ -447,7 +446,7 @@ mod tests {
     fn a_label_begins_after_the_time_of_its_line() {
         assert_eq!(after_timestamp("4852:M 14 Nov 2023 22:13:30.416 # Corrupted"), "# Corrupted");
         assert_eq!(after_timestamp("2023-11-14T22:13:30Z drops its log"), "drops its log");
-        for line in ["lost 10.0.0.2:2380 again", r#"{"ts":"22:13:30","msg":"lost leader"}"#] {
+        for line in ["dial 10.0.0.2:2380: refused", r#"{"ts":"22:13:30","msg":"lost leader"}"#] {
             assert_eq!(after_timestamp(line), line);
         }
     }
