@@ -128,8 +128,9 @@ impl Peers {
         Recipient { node, nodes: self.nodes().count() as u8 }
     }
 
-    /// Whether the node `from` takes this one for what it is. Otherwise its messages would reach
-    /// the wrong node, or count for another majority. seedbed 0.3.0 names no `recipient`.
+    /// Whether the `recipient` that the node `from` names has this node's id and cluster size.
+    /// Otherwise a message would reach the wrong node, or count for another majority. A message of
+    /// seedbed 0.3.0 names none, and is accepted.
     pub(super) fn is_meant(&self, from: NodeId, recipient: Option<Recipient>) -> bool {
         let own = self.recipient(self.me);
         let Some(Recipient { node, nodes }) = recipient.filter(|it| *it != own) else {

@@ -12,7 +12,8 @@ use crate::{addresses, register};
 /// Tells a test that it has a process of its own, and so may change its working directory.
 const IS_ALONE: &str = "DEPLOYED_TEST_IS_ALONE";
 
-// While the test starts its process, that has copies of the sockets and locks of other tests.
+// This is no quick test, because its child process briefly holds the sockets and the locks of tests
+// that run beside it.
 #[test]
 #[ignore = "slow"]
 fn a_write_survives_a_change_of_the_working_directory() {
