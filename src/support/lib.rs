@@ -26,6 +26,8 @@ pub mod memory_limit;
 #[doc(hidden)]
 pub mod memory_usage;
 pub mod output;
+#[doc(hidden)]
+pub mod panics;
 pub mod parallel;
 pub mod parse;
 pub mod partition;

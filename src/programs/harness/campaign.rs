@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use seedbed_support::in_order::in_order;
 use seedbed_support::interrupt::interrupted;
+use seedbed_support::panics::panic_message;
 use seedbed_support::progress::Progress;
 
 use super::observer::Observer;
@@ -64,8 +65,7 @@ struct SeedResult<T: Test> {
 /// Repeats a `panic` with the `seed` in its message. A test's object and its generator of calls run
 /// in the test's own process, so their panics leave no trace.
 fn panic_with_seed(panic: Box<dyn Any + Send>, seed: u64) -> ! {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    match text.or(panic.downcast_ref::<&str>().copied()) {
+    match panic_message(&*panic) {
         Some(text) => panic!("{text} (with seed {seed})"),
         None => resume_unwind(panic),
     }

@@ -10,6 +10,8 @@ use std::fmt;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
 
+use seedbed_support::panics::panic_message;
+
 use crate::protocol::NodeId;
 
 use super::finding::{Cause, Finding};
@@ -129,9 +131,7 @@ fn is_reported() -> bool {
 
 /// A panic's message in one line.
 fn message(payload: &(dyn Any + Send)) -> String {
-    let text = payload.downcast_ref::<String>().map(String::as_str);
-    let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
-    let lines = text.unwrap_or("it has no message").lines().map(str::trim);
+    let lines = panic_message(payload).unwrap_or("it has no message").lines().map(str::trim);
     lines.collect::<Vec<_>>().join(", ")
 }
 
