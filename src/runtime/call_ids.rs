@@ -1,8 +1,8 @@
 //! The identifiers of the calls that a program makes at a deployed node.
 //!
-//! Node `i` of `n` owns the processes `i`, `i + n`, `i + 2n` and so on, and reserves them on its
-//! disk before it uses them. A process makes one call at a time. It retires after an unknown
-//! outcome, after its last number, and when the node stops.
+//! Node `i` of `n` owns the processes that are `i` modulo `n`, and reserves them on its disk before
+//! it uses them. A process makes one call at a time. It retires after an unknown outcome, after its
+//! last number, and when the node stops.
 //!
 //! A process has only 16 bits. If the protocol allows that, a node that has used all its processes
 //! begins a new *generation* of them. A late message about an earlier call must then not count for
@@ -28,6 +28,11 @@ use super::wire::{decode, encode};
 /// The most processes that one save reserves. The first save of a boot reserves one, and each
 /// further save twice as many, so that restarts waste few.
 const RESERVATION_MAX: u16 = 64;
+
+/// The number of processes that the nodes share. They are the highest ones: the clients of `serve`
+/// count up from 0, and a node that takes over from `serve` can't know how far those of other nodes
+/// have come.
+const PROCESSES: u16 = 60_000;
 
 /// The identifiers of one node.
 pub(super) struct CallIds {
@@ -82,15 +87,14 @@ struct Reservation {
 
 /// The number of processes that each of so many nodes owns.
 pub(super) fn processes_per_node(nodes: u8) -> u16 {
-    u16::MAX / u16::from(nodes)
+    PROCESSES / u16::from(nodes)
 }
 
-/// The process of `node` with this index. The indices begin in the middle of the node's processes,
-/// because the clients of `serve` may have used the lowest ones.
+/// The process of `node` with this index. The index 0 is the node's highest process.
 fn process(node: NodeId, nodes: u8, index: u16) -> ProcessId {
-    let count = u32::from(processes_per_node(nodes));
-    let rotated = ((u32::from(index) + count / 2) % count) as u16;
-    ProcessId(u16::from(node.0) + u16::from(nodes) * rotated)
+    let nodes = u16::from(nodes);
+    let highest = u16::MAX / nodes - 1;
+    ProcessId(u16::from(node.0) + nodes * (highest - index))
 }
 
 fn file_name(node: NodeId) -> String {
@@ -243,5 +247,25 @@ impl ReservationFile {
         };
         // Nothing that may be missing on the disk counts as reserved.
         result.await.inspect_err(|_| self.saved.end = self.next)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_process_belongs_to_two_nodes_or_is_among_the_first_5000_of_serve() {
+        for nodes in [1, 2, 3, 7, 63, 64] {
+            let mut is_taken = vec![false; 1 << 16];
+            is_taken[..5000].fill(true);
+            for node in NodeId::all(nodes) {
+                for index in 0..processes_per_node(nodes) {
+                    let process = process(node, nodes, index);
+                    let was_taken = std::mem::replace(&mut is_taken[usize::from(process.0)], true);
+                    assert!(!was_taken, "{node} of {nodes} has {process:?}");
+                }
+            }
+        }
     }
 }
