@@ -75,7 +75,7 @@ fn without_the_declaration_calls_fail_when_the_processes_are_used_up() {
 #[test]
 fn overlapping_calls_take_turns_at_the_last_process() {
     let (scenario, shared) = probe::scenario();
-    let deployment = Deployment::new(scenario, addresses(1)).open_calls(2).process_ids(3);
+    let deployment = Deployment::new(scenario, addresses(1)).process_ids(3);
     let folder = tempdir().unwrap();
     let node = deployment.timeout(Duration::MAX).start(NodeId(0), folder.path()).unwrap();
     (0..2).for_each(|_| shared.abandon(&node, Op::Hang));

@@ -18,6 +18,8 @@ pub type Id = (u64, CallId);
 pub struct Shared {
     /// The calls that the protocol has seen.
     pub calls: Mutex<Vec<Id>>,
+    /// The operations of these calls.
+    pub ops: Mutex<Vec<Op>>,
     /// Node 1 handles no message while the test holds this.
     pub gate: Mutex<()>,
 }
@@ -56,6 +58,7 @@ impl Protocol for Probe {
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         match input {
             Call(call, op) => {
+                ctx.config.ops.lock().unwrap().push(op.clone());
                 ctx.config.calls.lock().unwrap().push((ctx.call_generation(), call));
                 match op {
                     Op::Return(number) => return ctx.reply(call, number),
@@ -84,7 +87,7 @@ impl Protocol for Probe {
 /// A scenario of the probe, and what its nodes share with the test.
 pub fn scenario() -> (Scenario<Probe>, Arc<Shared>) {
     let shared = Arc::new(Shared::default());
-    (Scenario::with_config(Arc::clone(&shared)).deployable(), shared)
+    (Scenario::with_config(Arc::clone(&shared)).losses(1).deployable(), shared)
 }
 
 impl Shared {

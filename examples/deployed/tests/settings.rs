@@ -51,9 +51,10 @@ fn assert_dropped(scenario: &Scenario<Probe>, indices: &[usize], receiver: u8, s
 #[test]
 fn a_node_drops_the_messages_of_a_peer_with_other_addresses_and_says_so() {
     let unordered = probe::scenario().0;
-    let connected = unordered.clone().fifo().schedule(|it| it.connections(true));
+    let fifo = unordered.clone().losses(0).fifo();
+    let connected = fifo.clone().schedule(|it| it.connections(true));
     assert_dropped(&unordered, &[3, 1, 2], 1, "n0 sends from 127.0.0.1:");
-    for scenario in [unordered.clone().fifo(), unordered, connected] {
+    for scenario in [fifo, unordered, connected] {
         assert_dropped(&scenario, &[0, 2, 1], 2, "n0 takes n2 of 3 nodes for n1 of 3");
         assert_dropped(&scenario, &[0, 1], 1, "n0 takes n1 of 3 nodes for n1 of 2");
     }
@@ -105,7 +106,7 @@ fn invalid_settings_are_refused() {
     assert_refused(at(&[own, "192.0.2.1:7"]), "which is on loopback");
     assert_refused(at(&[own]).unit(Duration::ZERO), "between a millisecond and an hour");
     assert_refused(at(&[own]).open_calls(0), "`open_calls` is 0");
-    assert_refused(at(&[own]).process_ids(64), "less than the 64 process ids");
+    assert_refused(at(&[own]).process_ids(64).open_calls(64), "less than the 64 process ids");
     let error = at(&[own]).start(NodeId(1), tempdir().unwrap().path()).unwrap_err();
     assert_eq!(error.to_string(), "this node is n1, but the last address is that of n0");
     let plain = Scenario::<Probe>::with_config(Arc::default());
@@ -125,6 +126,21 @@ fn what_only_makes_sense_in_a_small_world_is_refused() {
     assert_refused(Deployment::new(crate::lock::scenario(), addresses(2)), "at least 3 nodes");
     let recipe = models_etcd::mutex::scenarios().remove(0);
     assert_refused(Deployment::new(recipe, addresses(3)), "ids for only one short run");
+}
+
+#[test]
+fn a_node_warns_if_udp_loses_messages_and_no_world_of_its_scenario_does() {
+    let warns = |scenario: Scenario<Probe>, nodes| {
+        let (deployment, warnings) = with_warnings(Deployment::new(scenario, addresses(nodes)));
+        deployment.start(NodeId(0), tempdir().unwrap().path()).unwrap().stop().unwrap();
+        warnings.lock().unwrap().iter().any(|it| it.contains("UDP loses messages"))
+    };
+    let lossless = probe::scenario().0.losses(0);
+    assert!(warns(lossless.clone(), 2));
+    assert!(!warns(lossless.clone(), 1));
+    assert!(!warns(lossless.clone().fifo(), 2));
+    assert!(!warns(lossless.clone().losses(1), 2));
+    assert!(!warns(lossless.large(|world| world.losses(1)), 2));
 }
 
 #[test]
@@ -155,7 +171,7 @@ fn calls_take_turns_if_the_scenario_gives_each_client_a_node() {
 #[test]
 fn serve_warns_of_a_lossless_world_and_its_processes_are_not_used_again() {
     let (scenario, shared) = probe::scenario();
-    let scenario = scenario.nodes(2).clients(1).workload(|_| (NodeId(0), Op::Exit));
+    let scenario = scenario.losses(0).nodes(2).clients(1).workload(|_| (NodeId(0), Op::Exit));
     let names = addresses(2);
     let peers = Vec::from_iter(names.iter().map(|name| name.parse().unwrap()));
     let folder = tempdir().unwrap();

@@ -94,15 +94,16 @@ impl<P: Protocol> Deployment<P> {
 
     /// Sets how many calls the protocol may have open at a node. Further calls wait, in order.
     ///
-    /// The default is 64. It is 1 if the scenario [needs](Scenario::needs) a node for each client,
-    /// or otherwise can't have more clients than nodes.
+    /// The default is 64, or one less than the [`process_ids`](Self::process_ids) if these are
+    /// fewer. It is 1 if the scenario [needs](Scenario::needs) a node for each client, or otherwise
+    /// can't have more clients than nodes.
     #[doc(alias = "concurrency")]
     pub fn open_calls(mut self, calls: u16) -> Self {
         self.options.open_calls = Some(calls);
         self
     }
 
-    /// Gives each node only so many process identifiers, instead of its share of 65,535. With few
+    /// Gives each node only so many process identifiers, instead of its share of 60,000. With few
     /// of them, a short test shows whether the protocol can
     /// [use them again](Scenario::reuses_call_ids).
     pub fn process_ids(mut self, count: u16) -> Self {
@@ -110,7 +111,8 @@ impl<P: Protocol> Deployment<P> {
         self
     }
 
-    /// Sets the function that gets a node's warnings. By default they go to standard error.
+    /// Sets the function that gets a node's warnings. By default they go to standard error. The
+    /// node's thread calls it, so it must not wait for a call.
     pub fn log(mut self, log: impl Fn(&str) + Send + Sync + 'static) -> Self {
         self.options.log = Arc::new(log);
         self
@@ -141,7 +143,10 @@ impl Options {
         folder: PathBuf,
     ) -> io::Result<RunningNode> {
         let world = world.map_err(|reason| io::Error::new(ErrorKind::InvalidInput, reason))?;
-        let usual_open_calls = if world.shares_nodes { USUAL_OPEN_CALLS } else { 1 };
+        let mut usual_open_calls = if world.shares_nodes { USUAL_OPEN_CALLS } else { 1 };
+        if let Some(count @ 2..) = self.process_ids {
+            usual_open_calls = usual_open_calls.min(count - 1);
+        }
         let settings = NodeSettings {
             me,
             addresses: self.addresses.clone(),
@@ -153,7 +158,14 @@ impl Options {
             syncs_each_save: world.syncs_each_save,
             log: Arc::clone(&self.log),
         };
-        RunningNode::start(world.instance, settings)
+        let node = RunningNode::start(world.instance, settings)?;
+        if world.has_untested_losses {
+            (self.log)(
+                "UDP loses messages, but no world of the scenario does: check it with `losses`, or \
+                 deploy it with `fifo`, which runs over TCP",
+            );
+        }
+        Ok(node)
     }
 }
 

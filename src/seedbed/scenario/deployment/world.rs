@@ -27,6 +27,8 @@ pub(crate) struct DeployedWorld {
     /// Whether the small world has no power losses, so that the protocol need not sync.
     pub(crate) syncs_each_save: bool,
     pub(crate) reuses_call_ids: bool,
+    /// Whether messages may be lost, although neither of the scenario's own worlds loses any.
+    pub(crate) has_untested_losses: bool,
 }
 
 impl DeployedWorld {
@@ -59,6 +61,7 @@ impl DeployedWorld {
         if !own_worlds[0].has_connections() && (small.links != Links::Fifo || is_lossy) {
             params.faults.losses = BUDGET_MAX;
         }
+        let has_untested_losses = nodes > 1 && params.faults.losses > 0 && !is_lossy;
         params.faults.crashes = BUDGET_MAX;
         params.faults.joins = 0;
         // Many scenarios give each client a node of its own, beside their servers.
@@ -77,7 +80,13 @@ impl DeployedWorld {
         let shares_nodes =
             crowded.settings().clients > nodes && obstacle(&crowded, nodes).is_none();
         let syncs_each_save = small.faults.lost_saves == 0;
-        Ok(DeployedWorld { instance, shares_nodes, syncs_each_save, reuses_call_ids })
+        Ok(DeployedWorld {
+            instance,
+            shares_nodes,
+            syncs_each_save,
+            reuses_call_ids,
+            has_untested_losses,
+        })
     }
 }
 
