@@ -11,7 +11,7 @@ use tokio::sync::mpsc::{self, UnboundedSender};
 use crate::protocol::{CallId, Chance, Chooser, NodeId, Outcome, ProcessId};
 use crate::world::{Caller, Op, Ret};
 
-use super::inbox::{Answer, Arrival, Request};
+use super::inbox::{Arrival, Request, outcome};
 use super::names::ProcessNames;
 use super::platform::sleep;
 use super::tables::{Held, Tables};
@@ -71,18 +71,11 @@ impl ClientPort {
     pub(super) async fn call(&self, request: Request) -> Outcome<Held<Ret>> {
         loop {
             let inbox = self.opened().await;
-            let (answers, mut answer) = mpsc::unbounded_channel();
-            if inbox.send(Arrival::Call(request.clone(), answers)).is_ok() {
-                match answer.recv().await {
-                    Some(Answer::Ended(outcome)) => return outcome,
-                    Some(Answer::Accepted) => {
-                        return match answer.recv().await {
-                            Some(Answer::Ended(outcome)) => outcome,
-                            _ => Outcome::Unknown,
-                        };
-                    }
-                    None => {}
-                }
+            let (sender, mut answers) = mpsc::unbounded_channel();
+            if inbox.send(Arrival::Call(request.clone(), sender)).is_ok()
+                && let Some(outcome) = outcome(&mut answers).await
+            {
+                return outcome;
             }
             // The node is gone, whatever the reason. Until it opens the port again, the next round
             // must wait: clients that try again and again would hold up simulated time for ever.
@@ -150,7 +143,7 @@ impl Client {
             let call = CallId { process, number };
             let op = Held { model, value: op };
             let drawn = std::mem::take(&mut chooser.choices);
-            let outcome = port.call(Request { call, generation: 0, op: op.clone(), drawn }).await;
+            let outcome = port.call(Request::of_client(call, op.clone(), drawn)).await;
             on_outcome(call, &outcome);
             if matches!(outcome, Outcome::Unknown) {
                 process.0 += clients;

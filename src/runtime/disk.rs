@@ -177,7 +177,7 @@ fn files(dir: &Path, name: &str) -> [PathBuf; 2] {
 }
 
 /// An error of the operating system, with the path that it concerns.
-fn at(path: &Path, error: &io::Error) -> io::Error {
+pub(super) fn at(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 

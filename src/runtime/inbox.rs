@@ -69,6 +69,15 @@ pub(super) struct Request {
     pub(super) op: Held<Op>,
     /// The choices that the workload has made for this call.
     pub(super) drawn: Vec<Choice>,
+    /// Asked just before the protocol gets the call. If it returns false, the node drops the call.
+    pub(super) may_begin: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
+}
+
+impl Request {
+    /// The call of a client, which does not withdraw it.
+    pub(super) fn of_client(call: CallId, op: Held<Op>, drawn: Vec<Choice>) -> Request {
+        Request { call, generation: 0, op, drawn, may_begin: None }
+    }
 }
 
 /// A node's message to a caller.
@@ -77,6 +86,18 @@ pub(super) enum Answer {
     Accepted,
     /// The call has ended.
     Ended(Outcome<Held<Ret>>),
+}
+
+/// Waits for the end of a call; `None` if the node has dropped the call without accepting it.
+pub(super) async fn outcome(answers: &mut UnboundedReceiver<Answer>) -> Option<Outcome<Held<Ret>>> {
+    let mut outcome = None;
+    while let Some(answer) = answers.recv().await {
+        match answer {
+            Answer::Accepted => outcome = Some(Outcome::Unknown),
+            Answer::Ended(outcome) => return Some(outcome),
+        }
+    }
+    outcome
 }
 
 /// The inbox, as the tasks that fill it use it.

@@ -2,7 +2,7 @@
 //! through one inbox: messages, timers and calls. The effects of a step happen in order, each
 //! complete before the next one begins. A kill may come between any two.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
 use std::io;
 use std::path::PathBuf;
@@ -25,7 +25,7 @@ use super::client::ClientPort;
 use super::disk::Disk;
 use super::inbox::{Answer, Arrival, Inbox, Message, Request};
 use super::observer::Observer;
-use super::platform::allow_preemption;
+use super::platform::{allow_preemption, race};
 use super::tables::Held;
 use super::time::{Clock, between, duration};
 use super::timers::Timers;
@@ -107,7 +107,8 @@ pub(super) async fn run(
         Disk::lose_last_save(&context.dir, &context.me.to_string()).await?;
     }
     let mut node = boot(context, transport, inbox).await?;
-    while let Some(arrival) = arrivals.recv().await {
+    let mut waiting_calls = VecDeque::new();
+    while let Some(arrival) = next_input(&mut arrivals, &mut waiting_calls, &node.transport).await {
         if let Arrival::Stop(result) = arrival {
             return result;
         }
@@ -117,6 +118,30 @@ pub(super) async fn run(
         }
     }
     Ok(())
+}
+
+/// Waits for a node's next input. While the transport has no room, calls wait in their order, and
+/// the other inputs pass them.
+async fn next_input(
+    arrivals: &mut UnboundedReceiver<Arrival>,
+    waiting_calls: &mut VecDeque<Arrival>,
+    transport: &Transport,
+) -> Option<Arrival> {
+    loop {
+        let has_calls = !waiting_calls.is_empty();
+        let room = async {
+            if !has_calls {
+                pending::<()>().await;
+            }
+            transport.room().await;
+            None
+        };
+        match race(room, async { Some(arrivals.recv().await) }).await {
+            None => return waiting_calls.pop_front(),
+            Some(Some(call @ Arrival::Call(..))) => waiting_calls.push_back(call),
+            Some(other) => return other,
+        }
+    }
 }
 
 /// What a node draws from a random stream.
@@ -186,7 +211,10 @@ impl Node {
                 None => Ok(()),
             },
             Arrival::Fault(timer) if self.timers.is_due(timer) => self.fire(timer).await,
-            Arrival::Call(Request { call, generation, op, drawn }, answers) => {
+            Arrival::Call(Request { call, generation, op, drawn, may_begin }, answers) => {
+                if may_begin.is_some_and(|may_begin| !may_begin()) {
+                    return Ok(());
+                }
                 let _ = answers.send(Answer::Accepted);
                 self.callers.insert(call, answers);
                 self.epoch = self.epoch.max(generation);

@@ -406,7 +406,7 @@ fn time_passes_while_a_client_calls_a_node_that_is_gone() {
         port.open(mpsc::unbounded_channel().0);
         let call = CallId { process: crate::protocol::ProcessId(0), number: 0 };
         let op = Held::new(&Scenario::<Sum>::new().instance().machine, world::Op(0));
-        let call = port.call(super::inbox::Request { call, generation: 0, op, drawn: Vec::new() });
+        let call = port.call(super::inbox::Request::of_client(call, op, Vec::new()));
         assert!(timeout(Duration::from_secs(1), call).await.is_err(), "nobody answers");
     });
 }

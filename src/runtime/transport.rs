@@ -52,6 +52,13 @@ impl Transport {
         Ok(bytes.len())
     }
 
+    /// Waits until the messages of a further call can be sent.
+    pub(super) async fn room(&self) {
+        if let Transport::Fifo(links) = self {
+            links.room().await;
+        }
+    }
+
     /// Tells a peer this node's epoch.
     pub(super) async fn send_epoch(&self, to: NodeId, epoch: u64) {
         if let Transport::Datagrams(socket) = self {

@@ -82,6 +82,27 @@ fn calls_wait_while_a_link_is_full() {
 }
 
 #[test]
+fn calls_that_begin_together_do_not_overfill_a_link() {
+    let deployment = Deployment::new(scenario(Demand::NoGap), addresses(2)).timeout(Duration::MAX);
+    let (deployment, warnings) = with_warnings(deployment);
+    let folder = tempdir().unwrap();
+    let sender = deployment.start(NodeId(0), folder.path()).unwrap();
+    let mut calls = Vec::from_iter((0..40).map(|_| sender.call(Op::Send(2 * MEBIBYTE))));
+    eventually(|| !warnings.lock().unwrap().is_empty());
+    // Four messages have filled the link, so the protocol has not seen the later calls.
+    for call in calls.drain(6..) {
+        call.cancel();
+        assert_eq!(call.wait(), Outcome::Failed);
+    }
+    let receiver = deployment.start(NodeId(1), folder.path()).unwrap();
+    for (number, call) in (1..).zip(calls) {
+        assert_eq!(call.wait(), Outcome::Ok(number));
+    }
+    assert_eq!(sender.call(Op::Send(0)).wait(), Outcome::Ok(7));
+    eventually(|| receiver.call(Op::Last).wait() == Outcome::Ok(7));
+}
+
+#[test]
 fn a_full_link_drops_messages_if_the_scenario_loses_some() {
     let lossy = scenario(Demand::NoDuplicate).losses(1);
     let deployment = Deployment::new(lossy, addresses(2)).timeout(Duration::from_mins(1));

@@ -1,6 +1,6 @@
 //! How the calls of a handle end.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use seedbed::prelude::*;
@@ -29,6 +29,17 @@ fn a_call_can_be_awaited_or_block_within_a_runtime_and_without_one() {
         }
         node.stop().unwrap();
     });
+}
+
+#[test]
+fn the_protocol_gets_calls_in_the_order_in_which_they_begin() {
+    for open_calls in [2, 64] {
+        let (node, shared, _folder) = start(open_calls);
+        let ops = Vec::from_iter((0..500).map(Op::Return));
+        let calls = Vec::from_iter(ops.iter().map(|op| node.call(op.clone())));
+        assert!(calls.into_iter().all(|call| matches!(call.wait(), Outcome::Ok(_))));
+        assert_eq!(*shared.ops.lock().unwrap(), ops);
+    }
 }
 
 #[test]
@@ -86,6 +97,23 @@ fn a_node_that_stops_ends_its_calls_and_frees_its_address_and_folder() {
         let node = deployment.start(NodeId(0), folder.path()).unwrap();
         assert_eq!(node.call(Op::Return(number)).wait(), Outcome::Ok(number));
     }
+}
+
+#[test]
+fn a_node_can_be_stopped_within_its_log() {
+    let (scenario, shared) = probe::scenario();
+    let handle = Arc::new(OnceLock::<Handle<Probe>>::new());
+    let own_handle = Arc::clone(&handle);
+    let deployment = Deployment::new(scenario, addresses(1)).process_ids(2).log(move |_| {
+        assert!(own_handle.wait().join().is_err());
+        own_handle.wait().stop().unwrap();
+    });
+    let folder = tempdir().unwrap();
+    let node = handle.get_or_init(|| deployment.start(NodeId(0), folder.path()).unwrap());
+    (0..2).for_each(|_| shared.abandon(node, Op::Hang));
+    assert_eq!(node.call(Op::Return(1)).wait(), Outcome::Failed);
+    crate::eventually(|| !node.is_running());
+    node.join().unwrap();
 }
 
 #[test]

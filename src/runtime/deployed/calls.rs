@@ -15,8 +15,7 @@ use crate::protocol::Outcome;
 use crate::world::{Op, Ret};
 
 use super::call_ids::{CallIds, UniqueId};
-use super::fifo::FifoLinks;
-use super::inbox::{Answer, Arrival, Inbox, Request};
+use super::inbox::{Answer, Arrival, Inbox, Request, outcome};
 use super::platform::{lock, race, sleep};
 use super::tables::Held;
 
@@ -138,8 +137,9 @@ impl Drop for Submitted {
 pub(super) struct Dispatcher {
     pub(super) inbox: Arc<Inbox>,
     pub(super) ids: Arc<CallIds>,
-    pub(super) links: Option<Arc<FifoLinks>>,
-    /// A permit for each call that may be open. Calls get them in the order in which they came.
+    /// Held by a call until it is in the inbox. Calls get it in the order in which they came.
+    pub(super) turn: tokio::sync::Mutex<()>,
+    /// A permit for each call that may be open.
     pub(super) permits: Semaphore,
     /// Whether the log has said that no identifier is left.
     pub(super) has_warned: AtomicBool,
@@ -167,18 +167,21 @@ impl Dispatcher {
             None
         };
         let admitted = async {
-            let permit = self.permits.acquire().await.ok();
-            if let Some(links) = &self.links {
-                links.room().await;
-            }
-            permit
+            let turn = self.turn.lock().await;
+            Some((turn, self.permits.acquire().await.ok()?))
         };
-        let Some(_permit) = race(given_up, admitted).await else { return };
+        let Some((turn, _permit)) = race(given_up, admitted).await else { return };
         let Some(id) = self.new_id().await else { return };
-        if !call.begin() {
+        let mut answers = self.submit(id, &**op, call);
+        drop(turn);
+        let cancelling = async {
+            call.given_up.notified().await;
+            self.inbox.put(Arrival::GiveUp(id.call));
+            pending().await
+        };
+        let Some(outcome) = race(outcome(&mut answers), cancelling).await else {
             return self.ids.give_back(id, true);
-        }
-        let outcome = self.perform(id, &**op, call).await;
+        };
         let is_known = !matches!(outcome, Outcome::Unknown);
         // After a timeout, the caller has another outcome than the protocol's.
         let is_told = call.end_if(Stage::Begun, outcome.map(|ret| erased(&ret)));
@@ -203,30 +206,27 @@ impl Dispatcher {
         id
     }
 
-    /// Gives the protocol a call, and its cancellation if there is one, and waits for its end.
-    async fn perform(&self, id: UniqueId, op: &dyn Erased, call: &OpenCall) -> Outcome<Held<Ret>> {
+    /// Puts a call into the node's inbox, and returns the channel of the node's answers.
+    fn submit(
+        &self,
+        id: UniqueId,
+        op: &dyn Erased,
+        call: &Arc<OpenCall>,
+    ) -> UnboundedReceiver<Answer> {
         let model = self.inbox.tables.current();
         let value = Op(Interned::behind(&*model).values().ops.adopt(op));
-        let op = Held { model, value };
-        let request = Request { call: id.call, generation: id.generation, op, drawn: Vec::new() };
-        let (sender, mut answers) = mpsc::unbounded_channel();
-        self.inbox.put(Arrival::Call(request, sender));
-        let cancelling = async {
-            call.given_up.notified().await;
-            self.inbox.put(Arrival::GiveUp(id.call));
-            pending().await
+        let call = Arc::clone(call);
+        let request = Request {
+            call: id.call,
+            generation: id.generation,
+            op: Held { model, value },
+            drawn: Vec::new(),
+            may_begin: Some(Arc::new(move || call.begin())),
         };
-        race(outcome(&mut answers), cancelling).await
+        let (sender, answers) = mpsc::unbounded_channel();
+        self.inbox.put(Arrival::Call(request, sender));
+        answers
     }
-}
-
-async fn outcome(answers: &mut UnboundedReceiver<Answer>) -> Outcome<Held<Ret>> {
-    while let Some(answer) = answers.recv().await {
-        if let Answer::Ended(outcome) = answer {
-            return outcome;
-        }
-    }
-    Outcome::Unknown
 }
 
 fn erased(ret: &Held<Ret>) -> Box<dyn Any + Send> {

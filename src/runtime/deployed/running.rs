@@ -6,9 +6,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, OnceLock, mpsc as blocking_mpsc};
+use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
 use seedbed_engine::machines::Erased;
+use seedbed_support::panics::panic_message;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
@@ -17,6 +19,8 @@ use crate::world::Instance;
 
 use super::call_ids::{CallIds, processes_per_node};
 use super::calls::{Dispatcher, OpenCall, Submitted};
+use super::disk::at;
+use super::fifo::FifoLinks;
 use super::inbox::Arrival;
 use super::peers::Peers;
 use super::platform::{Task, race, random_number, sleep};
@@ -60,6 +64,8 @@ pub struct RunningNode {
     is_running: Arc<AtomicBool>,
     /// Set when the node has closed its socket and its files.
     ending: Arc<OnceLock<Ending>>,
+    /// The node's thread, which calls the program's log, and can't wait for its own end.
+    thread: ThreadId,
 }
 
 struct ClearedOnDrop(Arc<AtomicBool>);
@@ -82,26 +88,23 @@ impl RunningNode {
         let (booted, has_booted) = blocking_mpsc::channel();
         let ending = Arc::new(OnceLock::new());
         let is_running = Arc::new(AtomicBool::new(true));
-        let node =
-            RunningNode { commands, is_running: Arc::clone(&is_running), ending: ending.clone() };
-        let thread = crate::process::stack::builder().name(format!("seedbed {}", settings.me));
-        let spawned = thread.spawn(move || {
+        let running = ClearedOnDrop(Arc::clone(&is_running));
+        let own_ending = Arc::clone(&ending);
+        let builder = crate::process::stack::builder().name(format!("seedbed {}", settings.me));
+        let spawned = builder.spawn(move || {
             let run = || {
                 let executor = executor()?;
                 // This is dropped before the executor, whose tasks have the open calls.
-                let _running = ClearedOnDrop(is_running);
+                let _running = running;
                 executor.block_on(run(&instance, &settings, received, booted))
             };
             let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
-                let text = panic.downcast_ref::<String>().map(String::as_str);
-                let text = text.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default();
+                let text = panic_message(&*panic).unwrap_or_default();
                 Err(io::Error::other(format!("{} has panicked: {text}", settings.me)))
             });
-            let _ = ending.set(result.map_err(|error| (error.kind(), error.to_string())));
-        });
-        if let Err(error) = spawned {
-            let _ = node.ending.set(Err((error.kind(), error.to_string())));
-        }
+            let _ = own_ending.set(result.map_err(|error| (error.kind(), error.to_string())));
+        })?;
+        let node = RunningNode { commands, is_running, ending, thread: spawned.thread().id() };
         if has_booted.recv().is_err() {
             node.join()?;
         }
@@ -127,18 +130,21 @@ impl RunningNode {
     /// Blocks until the node has ended.
     ///
     /// # Errors
-    /// If it has ended by itself.
+    /// If it has ended by itself, or if this is its own thread.
     pub fn join(&self) -> io::Result<()> {
+        if thread::current().id() == self.thread {
+            return Err(io::Error::new(ErrorKind::Deadlock, "a node can't wait for its own end"));
+        }
         self.ending.wait().clone().map_err(|(kind, reason)| io::Error::new(kind, reason))
     }
 
-    /// Stops the node, and blocks until it has ended.
+    /// Stops the node, and blocks until it has ended, unless this is its own thread.
     ///
     /// # Errors
     /// If it had ended by itself.
     pub fn stop(&self) -> io::Result<()> {
         let _ = self.commands.send(Command::Stop);
-        self.join()
+        if thread::current().id() == self.thread { Ok(()) } else { self.join() }
     }
 }
 
@@ -204,14 +210,14 @@ async fn run(
         tells_steps: false,
     };
     let node = setup.bind().await?;
+    let links = match &node.transport {
+        Transport::Fifo(links) => Some(Arc::clone(links)),
+        Transport::Datagrams(_) | Transport::Streams(_) => None,
+    };
     let dispatcher = Dispatcher {
         inbox: Arc::clone(&node.inbox),
         ids,
-        links: if let Transport::Fifo(links) = &node.transport {
-            Some(links.clone())
-        } else {
-            None
-        },
+        turn: tokio::sync::Mutex::new(()),
         permits: Semaphore::new(settings.open_calls.into()),
         has_warned: AtomicBool::new(false),
     };
@@ -219,19 +225,23 @@ async fn run(
     Task::spawn(async move {
         port.opened().await;
         let _ = booted.send(());
-        dispatch(Arc::new(dispatcher), commands).await;
+        dispatch(Arc::new(dispatcher), commands, links).await;
     });
     node.run().await
 }
 
 /// Starts a task for each call, until the program stops the node.
-async fn dispatch(dispatcher: Arc<Dispatcher>, mut commands: UnboundedReceiver<Command>) {
+async fn dispatch(
+    dispatcher: Arc<Dispatcher>,
+    mut commands: UnboundedReceiver<Command>,
+    links: Option<Arc<FifoLinks>>,
+) {
     while let Some(Command::Call(call)) = commands.recv().await {
         Task::spawn(Arc::clone(&dispatcher).run(call));
     }
     drop(commands);
     dispatcher.permits.close();
-    if let Some(links) = &dispatcher.links {
+    if let Some(links) = links {
         race(links.flush(), sleep(LINGER)).await;
     }
     dispatcher.inbox.put(Arrival::Stop(Ok(())));
@@ -240,13 +250,11 @@ async fn dispatch(dispatcher: Arc<Dispatcher>, mut commands: UnboundedReceiver<C
 /// Keeps other processes from running this node in the same folder, until the file is closed.
 fn lock_folder(folder: &Path, me: NodeId) -> io::Result<File> {
     let path = folder.join(format!("{me}.lock"));
-    let at_path = |kind, reason: &dyn std::fmt::Display| {
-        io::Error::new(kind, format!("{}: {reason}", path.display()))
-    };
-    let file = File::create(&path).map_err(|error| at_path(error.kind(), &error))?;
+    let file = File::create(&path).map_err(|error| at(&path, &error))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => {
-            Err(at_path(ErrorKind::ResourceBusy, &format!("{me} already runs in this folder")))
+            let reason = format!("{me} already runs in this folder");
+            Err(at(&path, &io::Error::new(ErrorKind::ResourceBusy, reason)))
         }
         // Not every file system has locks.
         Ok(()) | Err(TryLockError::Error(_)) => Ok(file),

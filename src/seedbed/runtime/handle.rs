@@ -29,7 +29,8 @@ impl<P: Protocol> Handle<P> {
         Handle { node: Arc::new(node), timeout, protocol: PhantomData }
     }
 
-    /// Begins a call at once. Await it, or block with [`wait`](PendingCall::wait).
+    /// Begins a call at once. Await it, or block with [`wait`](PendingCall::wait). The protocol
+    /// gets the calls in the order in which they begin.
     ///
     /// A call that has not ended within the deployment's timeout is cancelled, and its outcome is
     /// [`Unknown`](Outcome::Unknown). It is [`Failed`](Outcome::Failed) if the protocol has not
@@ -53,7 +54,8 @@ impl<P: Protocol> Handle<P> {
     }
 
     /// Stops the node between two steps, and blocks until its address and its folder are free. To
-    /// the protocol this is a crash, and open calls end as after their timeout.
+    /// the protocol this is a crash, and open calls end as after their timeout. Within the node's
+    /// [log](super::Deployment::log), this returns without waiting.
     ///
     /// # Errors
     /// If the node had ended by itself: see [`join`](Self::join).
