@@ -83,7 +83,8 @@ fn calls_wait_while_a_link_is_full() {
 
 #[test]
 fn calls_that_begin_together_do_not_overfill_a_link() {
-    let deployment = Deployment::new(scenario(Demand::NoGap), addresses(2)).timeout(Duration::MAX);
+    let scenario = Scenario::<Numbers>::with_config(Demand::NoGap).when_deployed(Scenario::fifo);
+    let deployment = Deployment::new(scenario.deployable(), addresses(2)).timeout(Duration::MAX);
     let (deployment, warnings) = with_warnings(deployment);
     let folder = tempdir().unwrap();
     let sender = deployment.start(NodeId(0), folder.path()).unwrap();
@@ -100,6 +101,22 @@ fn calls_that_begin_together_do_not_overfill_a_link() {
     }
     assert_eq!(sender.call(Op::Send(0)).wait(), Outcome::Ok(7));
     eventually(|| receiver.call(Op::Last).wait() == Outcome::Ok(7));
+}
+
+#[test]
+fn a_waiting_call_does_not_begin_while_its_node_stops() {
+    let deployment = Deployment::new(scenario(Demand::NoGap), addresses(2)).timeout(Duration::MAX);
+    let deployment = deployment.log(|_| {});
+    let folder = tempdir().unwrap();
+    let sender = deployment.start(NodeId(0), folder.path()).unwrap();
+    let [filling, waiting] = [8 * MEBIBYTE, 0].map(|bytes| sender.call(Op::Send(bytes)));
+    assert_eq!(filling.wait(), Outcome::Ok(1));
+    std::thread::scope(|scope| {
+        scope.spawn(|| sender.stop().unwrap());
+        eventually(|| !sender.is_running());
+        let _receiver = deployment.start(NodeId(1), folder.path()).unwrap();
+        assert_eq!(waiting.wait(), Outcome::Failed);
+    });
 }
 
 #[test]

@@ -139,6 +139,7 @@ fn a_node_warns_if_udp_loses_messages_and_no_world_of_its_scenario_does() {
     assert!(warns(lossless.clone(), 2));
     assert!(!warns(lossless.clone(), 1));
     assert!(!warns(lossless.clone().fifo(), 2));
+    assert!(!warns(lossless.clone().when_deployed(Scenario::fifo), 2));
     assert!(!warns(lossless.clone().losses(1), 2));
     assert!(!warns(lossless.large(|world| world.losses(1)), 2));
 }

@@ -139,8 +139,8 @@ pub(super) struct Dispatcher {
     pub(super) ids: Arc<CallIds>,
     /// Held by a call until it is in the inbox. Calls get it in the order in which they came.
     pub(super) turn: tokio::sync::Mutex<()>,
-    /// A permit for each call that may be open.
-    pub(super) permits: Semaphore,
+    /// A permit for each call that may be open. It is closed when the node is to stop.
+    pub(super) permits: Arc<Semaphore>,
     /// Whether the log has said that no identifier is left.
     pub(super) has_warned: AtomicBool,
 }
@@ -216,12 +216,13 @@ impl Dispatcher {
         let model = self.inbox.tables.current();
         let value = Op(Interned::behind(&*model).values().ops.adopt(op));
         let call = Arc::clone(call);
+        let permits = Arc::clone(&self.permits);
         let request = Request {
             call: id.call,
             generation: id.generation,
             op: Held { model, value },
             drawn: Vec::new(),
-            may_begin: Some(Arc::new(move || call.begin())),
+            may_begin: Some(Arc::new(move || !permits.is_closed() && call.begin())),
         };
         let (sender, answers) = mpsc::unbounded_channel();
         self.inbox.put(Arrival::Call(request, sender));

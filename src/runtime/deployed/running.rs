@@ -218,7 +218,7 @@ async fn run(
         inbox: Arc::clone(&node.inbox),
         ids,
         turn: tokio::sync::Mutex::new(()),
-        permits: Semaphore::new(settings.open_calls.into()),
+        permits: Arc::new(Semaphore::new(settings.open_calls.into())),
         has_warned: AtomicBool::new(false),
     };
     let port = Arc::clone(&node.context.port);

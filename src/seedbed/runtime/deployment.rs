@@ -94,8 +94,8 @@ impl<P: Protocol> Deployment<P> {
 
     /// Sets how many calls the protocol may have open at a node. Further calls wait, in order.
     ///
-    /// The default is 64, or one less than the [`process_ids`](Self::process_ids) if these are
-    /// fewer. It is 1 if the scenario [needs](Scenario::needs) a node for each client, or otherwise
+    /// The default is 64, or one less than the [`process_ids`](Self::process_ids) if that is
+    /// less. It is 1 if the scenario [needs](Scenario::needs) a node for each client, or otherwise
     /// can't have more clients than nodes.
     #[doc(alias = "concurrency")]
     pub fn open_calls(mut self, calls: u16) -> Self {
@@ -112,7 +112,7 @@ impl<P: Protocol> Deployment<P> {
     }
 
     /// Sets the function that gets a node's warnings. By default they go to standard error. The
-    /// node's thread calls it, so it must not wait for a call.
+    /// node and [`start`](Self::start) wait for it, so it must not wait for a call or for a handle.
     pub fn log(mut self, log: impl Fn(&str) + Send + Sync + 'static) -> Self {
         self.options.log = Arc::new(log);
         self

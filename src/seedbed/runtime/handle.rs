@@ -68,7 +68,8 @@ impl<P: Protocol> Handle<P> {
     ///
     /// # Errors
     /// If the node has ended by itself: its disk has failed, or the protocol has panicked or
-    /// [exited](crate::protocol::Context::exit). Start it again, or end the process.
+    /// [exited](crate::protocol::Context::exit). Start it again, or end the process. It is also an
+    /// error to call this within the node's [log](super::Deployment::log).
     pub fn join(&self) -> io::Result<()> {
         self.node.join()
     }

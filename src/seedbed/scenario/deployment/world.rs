@@ -58,10 +58,6 @@ impl DeployedWorld {
         let own_worlds = [&params, &large].map(|params| instantiate(&*draft, params));
         let small = own_worlds[0].settings();
         let is_lossy = own_worlds.iter().any(|world| world.settings().may_lose_messages());
-        if !own_worlds[0].has_connections() && (small.links != Links::Fifo || is_lossy) {
-            params.faults.losses = BUDGET_MAX;
-        }
-        let has_untested_losses = nodes > 1 && params.faults.losses > 0 && !is_lossy;
         params.faults.crashes = BUDGET_MAX;
         params.faults.joins = 0;
         // Many scenarios give each client a node of its own, beside their servers.
@@ -71,6 +67,14 @@ impl DeployedWorld {
         let declared = Declared::edit(draft.fields().declared);
         let reuses_call_ids = declared.reuses_call_ids;
         declared.adapt.append(&mut declared.when_deployed);
+        // `when_deployed` may have chosen other links than those of the scenario's own worlds.
+        let linked = instantiate(&*draft, &params);
+        let may_lose =
+            !linked.has_connections() && (linked.settings().links != Links::Fifo || is_lossy);
+        if may_lose {
+            params.faults.losses = BUDGET_MAX;
+        }
+        let has_untested_losses = nodes > 1 && may_lose && !is_lossy;
         let instance = instantiate(&*draft, &params);
         if let Some(reason) = obstacle(&instance, nodes) {
             return Err(reason);
