@@ -437,6 +437,7 @@ fn renewed() -> Scenario<LeaderLease> {
             )
         })
         .covers([LEADS.name, STEPS_DOWN.name])
+        .when_deployed(|scenario| scenario.with(|config| config.writes = u32::MAX))
         .deployable()
 }
 

@@ -282,6 +282,7 @@ pub fn scenarios() -> Vec<Scenario<TermElection>> {
         _ => Ok(()),
     })
     .covers([IS_ELECTED.name])
+    .when_deployed(|scenario| scenario.with(|config| config.terms = Term::MAX))
     .deployable();
     let majority = elections
         .variant("majority")

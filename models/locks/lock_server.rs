@@ -365,6 +365,7 @@ fn timer(released: &Scenario<LockServer>) -> Scenario<LockServer> {
         .small(|world| world.skew(1).jump(2).jumps(1).horizon(14))
         .large(|world| world.calls(30).duplicates(0).horizon(280).jump(4).jumps(3))
         .configure(|config, world| config.end = world.horizon)
+        .when_deployed(|scenario| scenario.with(|config| config.end = u32::MAX))
         .workload(|client| {
             let op = match client.last {
                 Some((Op::Acquire | Op::Use, Outcome::Ok(true))) => Op::Use,

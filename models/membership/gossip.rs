@@ -368,6 +368,11 @@ fn push_pull() -> Scenario<Gossip> {
     .in_the_end(LATER_WINS, a_later_write_wins)
     .history(HistoryForm::RealTime)
     .covers([CHANGES.name, BREAKS_TIE.name])
+    .when_deployed(|scenario| {
+        let what = "`uncertainty = u32::MAX`, since the clocks may differ by any amount";
+        let scenario = scenario.needs(what, |config, _| config.uncertainty == UNBOUNDED);
+        scenario.with(|config| config.end = u32::MAX)
+    })
     .deployable()
 }
 

@@ -14,7 +14,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Links, PartitionKind};
 
 use super::properties::{as_register, failovers_complete};
-use super::variants::COMPLETE;
+use super::variants::{COMPLETE, without_failovers};
 use super::{Bug, Config, INTERRUPTS, MONITOR, MasterSlave, Mode, Op, Promotes};
 
 /// The scenarios. A client writes at one replica, and reads at the next.
@@ -36,6 +36,7 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
         })
         .linearizable_as(Register { initial: 0 }, as_register)
         .covers([INTERRUPTS.name])
+        .when_deployed(without_failovers)
         .deployable();
     let paused = lossy
         .variant("paused")

@@ -4,6 +4,7 @@
 //! for logs that are prefixes of each other, and for failovers that complete. The semi-synchronous
 //! scenarios add linearizability and the survival of acknowledged writes.
 
+use models_parts::reliable::Runs;
 use models_parts::{recovery, worlds};
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
@@ -147,7 +148,14 @@ fn base() -> Scenario<MasterSlave> {
         .each_pair(PREFIXES, logs_are_prefixes)
         .in_the_end(COMPLETE, failovers_complete)
         .covers(COVERS)
+        .when_deployed(without_failovers)
         .deployable()
+}
+
+/// Refuses failovers: the monitor has no failure detector, and deposes each master after a while.
+pub(super) fn without_failovers<P: Runs<MasterSlave>>(scenario: Scenario<P>) -> Scenario<P> {
+    let what = "`failovers = 0`, since its monitor also deposes healthy masters";
+    scenario.needs(what, |config, _| P::config(config).failovers == 0)
 }
 
 fn semi_sync(base: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
