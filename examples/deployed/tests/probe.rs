@@ -87,7 +87,7 @@ impl Protocol for Probe {
 /// A scenario of the probe, and what its nodes share with the test.
 pub fn scenario() -> (Scenario<Probe>, Arc<Shared>) {
     let shared = Arc::new(Shared::default());
-    (Scenario::with_config(Arc::clone(&shared)).losses(1).deployable(), shared)
+    (Scenario::with_config(Arc::clone(&shared)).losses(1).crashes(1).deployable(), shared)
 }
 
 impl Shared {

@@ -145,6 +145,22 @@ fn a_node_warns_if_udp_loses_messages_and_no_world_of_its_scenario_does() {
 }
 
 #[test]
+fn a_node_warns_of_a_restart_if_it_crashes_in_no_world_of_its_scenario() {
+    let warns = |scenario: Scenario<Probe>, me| {
+        let (deployment, warnings) = with_warnings(Deployment::new(scenario, addresses(2)));
+        let folder = tempdir().unwrap();
+        deployment.start(NodeId(me), folder.path()).unwrap().stop().unwrap();
+        assert!(warnings.lock().unwrap().is_empty());
+        deployment.start(NodeId(me), folder.path()).unwrap().stop().unwrap();
+        warnings.lock().unwrap().iter().any(|it| it.contains("has restarted"))
+    };
+    let steady = probe::scenario().0.servers(1).steady_servers();
+    assert!(warns(steady.clone(), 0));
+    assert!(!warns(steady, 1));
+    assert!(warns(probe::scenario().0.crashes(0), 1));
+}
+
+#[test]
 fn a_folder_belongs_to_one_process_and_one_number_of_nodes() {
     let folder = tempdir().unwrap();
     let start =

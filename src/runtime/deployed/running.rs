@@ -45,6 +45,7 @@ pub struct NodeSettings {
     pub open_calls: u16,
     pub process_ids: Option<u16>,
     pub reuses_call_ids: bool,
+    pub has_tested_restarts: bool,
     pub syncs_each_save: bool,
     pub log: Arc<dyn Fn(&str) + Send + Sync>,
 }
@@ -193,6 +194,12 @@ async fn run(
         let _lock = lock;
         std::future::pending::<()>().await;
     });
+    if !settings.has_tested_restarts && CallIds::are_saved(folder, me) {
+        (settings.log)(&format!(
+            "{me} has restarted, but crashes in no world of the scenario, so the protocol may rely \
+             on state that it has lost"
+        ));
+    }
     let nodes = instance.nodes();
     let capacity = settings.process_ids.unwrap_or(processes_per_node(nodes));
     // Only datagrams can be dropped when they are stale.

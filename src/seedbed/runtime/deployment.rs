@@ -155,6 +155,7 @@ impl Options {
             open_calls: self.open_calls.unwrap_or(usual_open_calls),
             process_ids: self.process_ids,
             reuses_call_ids: world.reuses_call_ids,
+            has_tested_restarts: world.tests_restarts_of(me),
             syncs_each_save: world.syncs_each_save,
             log: Arc::clone(&self.log),
         };

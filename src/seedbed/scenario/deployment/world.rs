@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use seedbed_support::plural::{counted, counted_as};
 
-use crate::protocol::Protocol;
+use crate::protocol::{NodeId, Protocol};
 use crate::world::{BUDGET_MAX, Instance, Links, Params};
 
 use super::super::Scenario;
@@ -29,6 +29,8 @@ pub(crate) struct DeployedWorld {
     pub(crate) reuses_call_ids: bool,
     /// Whether messages may be lost, although neither of the scenario's own worlds loses any.
     pub(crate) has_untested_losses: bool,
+    /// Whether nodes crash in one of the scenario's own worlds.
+    has_tested_crashes: bool,
 }
 
 impl DeployedWorld {
@@ -36,6 +38,11 @@ impl DeployedWorld {
     pub(crate) fn new<P: Protocol>(scenario: &Scenario<P>, nodes: usize) -> Result<Self, String> {
         DeployedWorld::of_draft(Box::new(scenario.clone()), nodes)
             .map_err(|reason| format!("{} can't be deployed: {reason}", scenario.name))
+    }
+
+    /// Whether a node crashes in one of the scenario's own worlds.
+    pub(crate) fn tests_restarts_of(&self, node: NodeId) -> bool {
+        self.has_tested_crashes && self.instance.may_fail(node)
     }
 
     fn of_draft(mut draft: Box<dyn Draft>, nodes: usize) -> Result<Self, String> {
@@ -58,6 +65,7 @@ impl DeployedWorld {
         let own_worlds = [&params, &large].map(|params| instantiate(&*draft, params));
         let small = own_worlds[0].settings();
         let is_lossy = own_worlds.iter().any(|world| world.settings().may_lose_messages());
+        let has_tested_crashes = own_worlds.iter().any(|world| world.settings().faults.crashes > 0);
         params.faults.crashes = BUDGET_MAX;
         params.faults.joins = 0;
         // Many scenarios give each client a node of its own, beside their servers.
@@ -90,6 +98,7 @@ impl DeployedWorld {
             syncs_each_save,
             reuses_call_ids,
             has_untested_losses,
+            has_tested_crashes,
         })
     }
 }
