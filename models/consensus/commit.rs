@@ -135,6 +135,7 @@ fn agreement<P: Commit>() -> Scenario<P> {
             let any = |wanted| phases(system).any(|(_, phase)| phase == wanted);
             holds!(!(any(Phase::Committed) && any(Phase::Aborted)), "{}", shown_phases(system))
         })
+        .never_deployed("it models one transaction, whose participants vote at random")
         .covers([COMMITS.name])
 }
 

@@ -382,6 +382,7 @@ fn any_partition() -> Scenario<Failover> {
         })
         .workload(|_| (NodeId(1), HearsLeader))
         .covers([TAKES_OVER.name, STEPS_DOWN.name])
+        .never_deployed("it models only the first failover")
         .deployable()
 }
 

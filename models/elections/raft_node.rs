@@ -126,6 +126,7 @@ pub fn scenarios() -> Vec<Scenario<RaftNode>> {
                 map(system.nodes().map(|node| (node.id, node.voted_for)))
             )
         })
+        .never_deployed("it models only the first election")
         .deployable();
     vec![
         asks.clone(),

@@ -290,10 +290,7 @@ fn base() -> Scenario<LockRow> {
         })
         .monitor(NEWEST, 0, only_newest_used)
         .covers([USES.name])
-        .when_deployed(|scenario| {
-            let what = "no crashes, since the database's clock begins at 0 after each";
-            scenario.needs(what, |_, world| world.faults.crashes == 0)
-        })
+        .never_deployed("the row outlives the database's clock, which begins at 0 at each start")
         .deployable()
 }
 

@@ -270,6 +270,8 @@ fn base() -> Scenario<LeasedPage> {
         .workload(|it| (it.node(), if it.id == 0 { Op::Write(it.unique()) } else { Op::Read }))
         .linearizable(PAGE)
         .covers([GOES_ON.name, READS_COPY.name])
+        // In real time, less than one unit is always left of a lease of one unit.
+        .when_deployed(|scenario| scenario.with(|config| config.lease = config.lease.max(20)))
         .deployable()
 }
 

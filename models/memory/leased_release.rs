@@ -292,6 +292,8 @@ fn leased() -> Scenario<LeasedRelease> {
             _ => Ok(()),
         })
         .covers([TAKES_BACK.name, FENCES.name])
+        // In real time, less than one unit is always left of a lease of one unit.
+        .when_deployed(|scenario| scenario.with(|config| config.lease = config.lease.max(10)))
         .deployable()
 }
 

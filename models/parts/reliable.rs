@@ -363,7 +363,9 @@ impl<P: Checkable> Runs<P> for Reliable<P> {
 /// A scenario of `P` that adds retransmission and recovery if the faults of its world require them.
 pub fn scenario<P: Checkable>(protocol: P::Config) -> Scenario<Reliable<P>> {
     let config = Config { protocol, timeout: None, saves: false };
-    Scenario::<Reliable<P>>::with_config(config).adapt(|mut scenario| {
+    // A full link of a deployment must drop retransmissions, since they have no end.
+    let scenario = Scenario::<Reliable<P>>::with_config(config).when_deployed(|it| it.losses(1));
+    scenario.adapt(|mut scenario| {
         let world = &mut scenario.params;
         if worlds::loses(world) || world.faults.duplicates > 0 || world.in_flight != InFlight::Held
         {

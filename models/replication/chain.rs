@@ -331,6 +331,7 @@ pub(super) fn base(is_apportioned: bool) -> Scenario<Replica> {
         .configure(|config, world| config.timeout = world.nodes * worlds::timeout(world))
         .workload(|client| call(client, 1))
         .linearizable(Register::default())
+        .never_deployed("a restarted replica never rejoins the chain")
         .deployable()
 }
 

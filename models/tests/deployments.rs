@@ -3,12 +3,14 @@
 use std::net::UdpSocket;
 use std::time::Duration;
 
+use models::consensus::{raft, two_phase_commit};
 use models::elections::{leader_lease, term_election};
 use models::locks::{lock_row, lock_server};
 use models::membership::gossip;
+use models::memory::leased_release;
 use models::replication::master_slave;
 use seedbed::prelude::*;
-use seedbed::runtime::{Deployment, Handle};
+use seedbed::runtime::Deployment;
 
 use crate::common::temporary;
 
@@ -26,12 +28,17 @@ fn deployment<P: Protocol>(
     (Deployment::new(scenario, addresses).unit(UNIT).log(|_| {}), sockets)
 }
 
-/// Runs two nodes beyond the end of their small world. Then repeats a call at node 1 until it
-/// returns `result`.
-fn assert_goes_on<P: Protocol>(scenarios: Vec<Scenario<P>>, name: &str, op: P::Op, result: P::Ret) {
+/// Runs two nodes beyond the end of their small world. Then repeats the calls `ops` at node 1 until
+/// the last of them returns `ret`.
+fn assert_goes_on<P: Protocol>(
+    scenarios: Vec<Scenario<P>>,
+    name: &str,
+    ops: &[P::Op],
+    ret: P::Ret,
+) {
     let (deployment, sockets) = deployment(scenarios, name, 2);
     let folder = temporary();
-    let mut nodes: Vec<Handle<P>> = Vec::new();
+    let mut nodes = Vec::new();
     for (me, socket) in (0..).zip(sockets) {
         drop(socket);
         nodes.push(deployment.start(NodeId(me), folder.path()).unwrap());
@@ -39,9 +46,13 @@ fn assert_goes_on<P: Protocol>(scenarios: Vec<Scenario<P>>, name: &str, op: P::O
     std::thread::sleep(UNIT * 50);
     let succeeds = (0..2000).any(|_| {
         std::thread::sleep(UNIT);
-        nodes[1].call_with_timeout(op.clone(), UNIT * 20).wait() == Outcome::Ok(result.clone())
+        let mut outcome = Outcome::Failed;
+        for op in ops {
+            outcome = nodes[1].call_with_timeout(op.clone(), UNIT * 20).wait();
+        }
+        outcome == Outcome::Ok(ret.clone())
     });
-    assert!(succeeds, "{name} no longer returns {result:?}");
+    assert!(succeeds, "{name} does not return {ret:?}");
 }
 
 #[track_caller]
@@ -52,14 +63,31 @@ fn assert_refused<P: Protocol>(scenarios: Vec<Scenario<P>>, name: &str, reason: 
 }
 
 #[test]
-fn a_deployed_protocol_has_no_last_write_and_no_last_time() {
-    assert_goes_on(leader_lease::scenarios(), "leader-lease/renewed", leader_lease::Leads, true);
-    assert_goes_on(lock_server::scenarios(), "lock-server/timer", lock_server::Op::Acquire, true);
+fn a_deployed_leader_lease_has_no_last_write() {
+    let ops = [leader_lease::Leads];
+    assert_goes_on(leader_lease::scenarios(), "leader-lease/all-faults", &ops, true);
+}
+
+#[test]
+fn a_deployed_lock_server_has_no_last_time() {
+    let ops = [lock_server::Op::Acquire];
+    assert_goes_on(lock_server::scenarios(), "lock-server/timer", &ops, true);
+}
+
+#[test]
+fn deployed_gossip_has_no_last_time() {
     let without_wait = gossip::scenarios().into_iter().map(|scenario| {
         scenario.when_deployed(|it| it.with(|config| config.uncertainty = u32::MAX))
     });
-    let write = gossip::Op::Write(0, 1);
-    assert_goes_on(without_wait.collect(), "gossip/push-pull", write, gossip::Ret::Written);
+    let ops = [gossip::Op::Write(0, 1)];
+    assert_goes_on(without_wait.collect(), "gossip/push-pull", &ops, gossip::Ret::Written);
+}
+
+#[test]
+fn a_deployed_lease_lasts_until_its_release() {
+    use leased_release::{Op, Ret};
+    let ops = [Op::Acquire, Op::Release(1)];
+    assert_goes_on(leased_release::scenarios(), "lazy-release/leased", &ops, Ret::Released(1));
 }
 
 #[test]
@@ -78,9 +106,12 @@ fn a_deployed_candidate_has_no_last_term() {
 }
 
 #[test]
-fn a_protocol_that_needs_shared_time_or_has_no_failure_detector_is_refused() {
+fn a_protocol_that_would_fail_silently_is_refused() {
+    assert_refused(raft::variants::scenarios(), "raft/votes", "a `timing`");
+    assert_refused(raft::variants::scenarios(), "raft/lease", "no lease reads");
+    assert_refused(two_phase_commit::scenarios(), "two-phase-commit/no-faults", "one transaction");
     assert_refused(gossip::scenarios(), "gossip/commit-wait", "`uncertainty = u32::MAX`");
-    assert_refused(lock_row::scenarios(), "lock-row/database-time", "clock begins at 0");
+    assert_refused(lock_row::scenarios(), "lock-row/database-time", "begins at 0");
     assert_refused(master_slave::scenarios(), "master-slave/semi-sync", "`failovers = 0`");
     assert_refused(master_slave::timed::scenarios(), "master-slave/lossy", "`failovers = 0`");
 }

@@ -137,6 +137,7 @@ pub fn scenarios() -> Vec<Scenario<Bootstrapped>> {
             _ => (LEADER, register::Op::Read),
         })
         .linearizable(Register::default())
+        .never_deployed("it has no heartbeats, so its servers depose healthy leaders")
         .deployable()
         .gives(&["linearizable"], Register::default(), |op, ret| Some((*op, ret.copied())))
         .costs("Read", (8, 2), "ReadIndex: 1 round trip from the leader to all followers")

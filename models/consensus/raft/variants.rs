@@ -80,8 +80,19 @@ fn base(name: &str) -> Variant {
         })
         .workload(|client| (client.node(), kv::Op::append("text", "x")))
         .covers([ELECTED.name])
+        .when_deployed(runs_unattended)
         .deployable();
     properties::safe(base)
+}
+
+/// Refuses the settings with which real servers would keep deposing or removing each other.
+fn runs_unattended(scenario: Variant) -> Variant {
+    scenario
+        .needs("a `timing`, for its heartbeats", |config, _| config.timing.is_some())
+        .needs("no `orders` of a scripted operator", |config, _| config.orders.is_empty())
+        .needs("no lease reads, whose timing assumes bounded delays", |config, _| {
+            config.reads != Reads::Lease
+        })
 }
 
 /// An asynchronous scenario with at most `rare` elections and operator commands.

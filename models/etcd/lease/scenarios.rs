@@ -89,6 +89,7 @@ fn with_reliable_consensus(scenario: Scenario<EtcdLease>) -> Scenario<EtcdLease>
 fn sessions() -> Scenario<EtcdLease> {
     let first_term = Leadership { term: 0, leader: leader(0), renewed: BTreeSet::new() };
     Scenario::<EtcdLease>::with_config(Config::correct())
+        .never_deployed("each call models a whole session, of a few renewals")
         .nodes_min(4)
         .needs("a node for each client, besides the three servers", |_, it| {
             it.clients + 3 <= it.nodes

@@ -53,8 +53,9 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Makes a `Deployment` refuse the scenario for this reason.
-    pub(crate) fn never_deployed(mut self, reason: &'static str) -> Self {
+    /// Makes a `Deployment` refuse the scenario for this reason, for example because the protocol
+    /// models only one transaction. A [deployable](Self::deployable) one still runs on madsim.
+    pub fn never_deployed(mut self, reason: &'static str) -> Self {
         self.declare().never_deployed = Some(reason);
         self
     }
