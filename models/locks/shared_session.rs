@@ -189,7 +189,7 @@ const ONE: &str = "one thread holds the lock";
 /// The scenarios: two threads on one node, and more threads and nodes in the large world.
 pub fn scenarios() -> Vec<Scenario<SharedSession>> {
     let base = Scenario::<SharedSession>::new().servers(1).nodes(2).deployable();
-    let base = base.never_deployed("a holder must be one process, but a handle's calls get any");
+    let base = base.never_deployed("a holder's calls must all come from one client process");
     let all_faults = all_faults(base.clone());
     let one_session = base
         .named("shared-session/one-session")

@@ -363,8 +363,11 @@ impl<P: Checkable> Runs<P> for Reliable<P> {
 /// A scenario of `P` that adds retransmission and recovery if the faults of its world require them.
 pub fn scenario<P: Checkable>(protocol: P::Config) -> Scenario<Reliable<P>> {
     let config = Config { protocol, timeout: None, saves: false };
-    // A full link of a deployment must drop retransmissions, since they have no end.
-    let scenario = Scenario::<Reliable<P>>::with_config(config).when_deployed(|it| it.losses(1));
+    let scenario = Scenario::<Reliable<P>>::with_config(config).when_deployed(|mut scenario| {
+        // Retransmissions have no end, and a full link drops messages only in a world with losses.
+        scenario.params.faults.losses = scenario.params.faults.losses.max(1);
+        scenario
+    });
     scenario.adapt(|mut scenario| {
         let world = &mut scenario.params;
         if worlds::loses(world) || world.faults.duplicates > 0 || world.in_flight != InFlight::Held

@@ -1,4 +1,4 @@
-//! A deployment lifts the limits that keep an included protocol's state space finite, or is refused.
+//! A deployment of an included protocol lifts the limits of its small world, or is refused.
 
 use std::net::UdpSocket;
 use std::time::Duration;
@@ -59,7 +59,7 @@ fn assert_goes_on<P: Protocol>(
 fn assert_refused<P: Protocol>(scenarios: Vec<Scenario<P>>, name: &str, reason: &str) {
     let (deployment, _sockets) = deployment(scenarios, name, 4);
     let error = deployment.start(NodeId(0), temporary().path()).unwrap_err().to_string();
-    assert!(error.contains(reason), "{error}");
+    assert!(error.contains(reason) && !error.contains("any number of crashes"), "{error}");
 }
 
 #[test]

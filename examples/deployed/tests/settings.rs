@@ -119,8 +119,11 @@ fn what_only_makes_sense_in_a_small_world_is_refused() {
     assert_refused(bounded.configure(|it| it.resends = Some(2)), "it needs `resends = None`");
     let single_writer = named(abd::scenarios(), "abd/single-writer");
     assert_refused(Deployment::new(single_writer, addresses(3)), "`single_writer = false`");
-    let lossless = probe::scenario().0.needs("no losses", |_, world| world.faults.losses == 0);
-    assert_refused(Deployment::new(lossless, addresses(2)), "it needs no losses");
+    let lossless = probe::scenario().0.losses(0);
+    let lossless = lossless.needs("no losses", |_, world| world.faults.losses == 0);
+    assert_refused(Deployment::new(lossless, addresses(2)), "it needs no losses. A deployment has");
+    let model = probe::scenario().0.when_deployed(|it| it.never_deployed("it is a model"));
+    assert_refused(Deployment::new(model, addresses(2)), "can't be deployed: it is a model");
     let fixed = probe::scenario().0.adapt(|scenario| scenario.nodes(3));
     assert_refused(Deployment::new(fixed, addresses(2)), "it has 3 nodes, but got 2 addresses");
     assert_refused(Deployment::new(crate::lock::scenario(), addresses(2)), "at least 3 nodes");
@@ -158,6 +161,7 @@ fn a_node_warns_of_a_restart_if_it_crashes_in_no_world_of_its_scenario() {
     assert!(warns(steady.clone(), 0));
     assert!(!warns(steady, 1));
     assert!(warns(probe::scenario().0.crashes(0), 1));
+    assert!(!warns(probe::scenario().0.crashes(0).large(|world| world.crashes(1)), 1));
 }
 
 #[test]

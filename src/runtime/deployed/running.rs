@@ -196,8 +196,8 @@ async fn run(
     });
     if !settings.has_tested_restarts && CallIds::are_saved(folder, me) {
         (settings.log)(&format!(
-            "{me} has restarted, but crashes in no world of the scenario, so the protocol may rely \
-             on state that it has lost"
+            "{me} has restarted, but no world of the scenario crashes it, so it may have lost \
+             state that the protocol needs: check the scenario with `crashes`"
         ));
     }
     let nodes = instance.nodes();

@@ -123,8 +123,8 @@ impl<P: Protocol> Deployment<P> {
     /// and which several nodes may share.
     ///
     /// # Errors
-    /// - If the scenario is not deployable, or [needs](Scenario::needs) something that a deployment
-    ///   does not have, such as a network without losses.
+    /// - If the scenario is not deployable, is [never deployed](Scenario::never_deployed), or
+    ///   [needs](Scenario::needs) something that a deployment lacks, such as a lossless network.
     /// - If a setting is invalid, or the node can't listen at its address.
     /// - If the folder can't be used, if the node already runs there, or if its files are from a
     ///   protocol with other types or from a deployment with another number of nodes.

@@ -157,7 +157,7 @@ pub(super) fn instance_under(
 }
 
 /// A copy of a scenario with the changes that depend on its settings.
-fn adapted(scenario: &dyn Draft) -> Box<dyn Draft> {
+pub(super) fn adapted(scenario: &dyn Draft) -> Box<dyn Draft> {
     let mut copy = scenario.copy();
     let changes = std::mem::take(&mut Declared::edit(copy.fields().declared).adapt);
     changes.iter().fold(copy, |scenario, change| change(scenario))

@@ -14,7 +14,7 @@ use crate::world::{BUDGET_MAX, Instance, Links, Params};
 
 use super::super::Scenario;
 use super::super::draft::{Declared, Draft};
-use super::super::instance::{Overrides, instance_under};
+use super::super::instance::{Overrides, adapted, instance_under};
 
 /// The most nodes of a world.
 const NODES_MAX: usize = 64;
@@ -66,6 +66,7 @@ impl DeployedWorld {
         let small = own_worlds[0].settings();
         let is_lossy = own_worlds.iter().any(|world| world.settings().may_lose_messages());
         let has_tested_crashes = own_worlds.iter().any(|world| world.settings().faults.crashes > 0);
+        let own_faults = params.faults.clone();
         params.faults.crashes = BUDGET_MAX;
         params.faults.joins = 0;
         // Many scenarios give each client a node of its own, beside their servers.
@@ -73,7 +74,6 @@ impl DeployedWorld {
         params.nodes = nodes;
 
         let declared = Declared::edit(draft.fields().declared);
-        let reuses_call_ids = declared.reuses_call_ids;
         declared.adapt.append(&mut declared.when_deployed);
         // `when_deployed` may have chosen other links than those of the scenario's own worlds.
         let linked = instantiate(&*draft, &params);
@@ -85,7 +85,19 @@ impl DeployedWorld {
         let has_untested_losses = nodes > 1 && may_lose && !is_lossy;
         let instance = instantiate(&*draft, &params);
         if let Some(reason) = obstacle(&instance, nodes) {
-            return Err(reason);
+            params.faults = own_faults;
+            if obstacle(&instantiate(&*draft, &params), nodes).as_ref() == Some(&reason) {
+                return Err(reason);
+            }
+            return Err(format!(
+                "{reason}. A deployment has any number of crashes and lost messages"
+            ));
+        }
+        // `adapt` and `when_deployed` may have added declarations.
+        *draft.fields().params = params.clone();
+        let declared = Arc::clone(adapted(&*draft).fields().declared);
+        if let Some(reason) = declared.never_deployed {
+            return Err(reason.to_owned());
         }
         params.clients = nodes + 1;
         let crowded = instantiate(&*draft, &params);
@@ -96,7 +108,7 @@ impl DeployedWorld {
             instance,
             shares_nodes,
             syncs_each_save,
-            reuses_call_ids,
+            reuses_call_ids: declared.reuses_call_ids,
             has_untested_losses,
             has_tested_crashes,
         })
@@ -120,7 +132,6 @@ fn obstacle(instance: &Instance, nodes: u32) -> Option<String> {
             counted(instance.nodes_min, "node")
         ))
     } else {
-        let what = instance.machine.lacks()?;
-        Some(format!("it needs {what}. A deployment has any number of crashes and lost messages"))
+        Some(format!("it needs {}", instance.machine.lacks()?))
     }
 }
