@@ -40,7 +40,8 @@
 //! A FIFO link keeps each message until its receiver has it, and opens a new stream if one fails.
 //! It is full with 8 MiB of such messages. If one of the scenario's worlds loses messages, or if
 //! `when_deployed` adds `losses`, a full link drops new ones. Otherwise new calls wait, and the
-//! node ends with an error at 64 MiB. A node that stops waits up to a second until they are empty.
+//! node ends with an error at 64 MiB. A node that stops waits up to a second for its links to
+//! empty.
 //!
 //! With connections, each connection is a TCP stream. A stream that can't be opened, or that fails,
 //! gives `Closed` at once, and so does one with 65,536 unwritten messages. A node counts its boots
